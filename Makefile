@@ -13,6 +13,9 @@ $(error no usable JDK, see the line above)
 endif
 endif
 
+# Debian installs haproxy, nft and mkfs.ext4 in directories that are not on the PATH of ordinary users.
+export PATH := $(PATH):/usr/sbin:/sbin
+
 HOME_DIR := target/registry
 STAMP := $(HOME_DIR)/.complete
 # The same with a Java runtime.
@@ -33,7 +36,7 @@ MODULES := api-spec registry-server consul-data registry-agent registry-cli hapr
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/dist.sh dev/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test check it fmt interop bench bench-haproxy soak dist install-test-kit packages packages-test release clean
+.PHONY: help build run test test-programs check it fmt interop bench bench-haproxy soak dist install-test-kit packages packages-test release clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 25
@@ -55,19 +58,22 @@ run: ## start an agent, three small backends, HAProxy and its companion
 
 # What `check` has packaged is not packaged again.
 test: PACKAGED = $(if $(M),,yes)
-test: check it ## everything: format, compile, unit and integration tests
+test: test-programs check it ## everything: format, compile, unit and integration tests
+
+test-programs:
+	@sh dev/test-programs.sh
 
 check: ## format, compile, unit tests
 	@$(if $(T),:,echo "compiling and running the unit tests: five minutes on two cores")
 	@$(if $(T),,$(MVN:-T1=-T2) $(ONLY) spotless:check package -DskipTests -Dcyclonedx.skip $(NO_UNIT_TESTS))
 	@$(MVN) $(ONLY) $(if $(T),spotless:check) package $(TEST)
 
-it: build ## integration tests against target/registry
+it: test-programs build ## integration tests against target/registry
 	@sh dev/earlier.sh target/earlier
 	@$(if $(T),:,echo "running the integration tests: seven minutes on two cores")
 	@$(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(IT)
 
-soak: build ## the long tests
+soak: test-programs build ## the long tests
 	@echo "SEED=$(SEED)"
 	@sh dev/earlier.sh target/earlier
 	@$(MVN) -pl registry-agent -am test $(SOAK) $(TEST)

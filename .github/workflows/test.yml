@@ -18,7 +18,7 @@ jobs:
       options: --privileged
     steps:
       - name: Install git
-        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
+        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make maven
       - uses: actions/checkout@v5
       - uses: actions/setup-java@v5
         with:

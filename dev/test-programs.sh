@@ -1,0 +1,47 @@
+#!/bin/sh
+# Makes sure that the programs used by the tests are installed. As root on a system with apt, the script installs
+# the missing programs. Otherwise it prints the command that installs them and exits with status 1.
+set -eu
+PATH=$PATH:/usr/sbin:/sbin
+
+# Each entry is PROGRAM=DEBIAN_PACKAGE.
+required='
+    chromium=chromium
+    curl=curl
+    dig=bind9-dnsutils
+    haproxy=haproxy
+    ip=iproute2
+    jq=jq
+    mkfs.ext4=e2fsprogs
+    nft=nftables
+    openssl=openssl
+    python3=python3
+'
+
+programs=
+packages=
+for entry in $required; do
+    if ! command -v "${entry%=*}" >/dev/null; then
+        programs="$programs ${entry%=*}"
+        packages="$packages ${entry#*=}"
+    fi
+done
+[ -n "$packages" ] || exit 0
+
+if ! command -v apt-get >/dev/null; then
+    echo "The tests need programs that are not installed:$programs" >&2
+    echo "Install them with your package manager. The Debian packages are:$packages" >&2
+    exit 1
+fi
+if [ "$(id -u)" != 0 ]; then
+    echo "The tests need programs that are not installed:$programs" >&2
+    echo "Install them with this command:" >&2
+    echo "  sudo apt-get update && sudo apt-get install -y --no-install-recommends$packages" >&2
+    exit 1
+fi
+
+echo "Installing the packages that the tests need:$packages"
+apt-get -qq update
+# RUNLEVEL=1 prevents the packages from starting their services.
+# shellcheck disable=SC2086
+DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 apt-get -qq install -y --no-install-recommends $packages >/dev/null
