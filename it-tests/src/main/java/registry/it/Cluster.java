@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 
@@ -26,11 +27,15 @@ public final class Cluster implements AutoCloseable {
     private static final Duration READY = Duration.ofSeconds(180);
     private static final Duration ASK = Duration.ofSeconds(2);
     private static final int HTTP = 8500;
+    private static final int DNS = 8600;
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final @Nullable Network network;
     private final List<Node> nodes = new ArrayList<>();
     private final List<Node> later = new ArrayList<>();
+    private final List<Node> guests = new ArrayList<>();
+    private int addedHosts;
+    private int preparedGuests;
 
     /** What to start; see {@link Cluster#of}. */
     public static final class Plan {
@@ -198,20 +203,9 @@ public final class Cluster implements AutoCloseable {
             List<String> seeds,
             boolean founds)
             throws IOException {
-        LauncherProcess.Setup setup =
-                LauncherProcess.agent()
-                        .with("node_name", name)
-                        .with("bind_addr", address)
-                        .with("server", server)
-                        .token(plan.token)
-                        .ports(HTTP, 8600, 8301, 8300, 8302);
-        if (server) {
-            setup.with("autopilot", Map.of("server_stabilization_time", "0s"));
-        }
+        LauncherProcess.Setup setup = setup(name, address, server).token(plan.token);
         if (founds) {
             setup.with("bootstrap_expect", plan.servers);
-        } else {
-            setup.without("bootstrap_expect");
         }
         if (plan.servers + plan.later + plan.clients > 1) {
             setup.with("retry_join", seeds);
@@ -226,14 +220,88 @@ public final class Cluster implements AutoCloseable {
         if (disk != null) {
             setup.dataDir(disk.folder().resolve("data"));
         }
+        return place(setup, name, address, server, 0, disk, clock);
+    }
+
+    private static LauncherProcess.Setup setup(String name, String address, boolean server) {
+        LauncherProcess.Setup setup =
+                LauncherProcess.agent()
+                        .with("node_name", name)
+                        .with("bind_addr", address)
+                        .with("server", server)
+                        .without("bootstrap_expect");
+        return server ? setup.with("autopilot", Map.of("server_stabilization_time", "0s")) : setup;
+    }
+
+    /** Creates the node on its host, with {@code portOffset} added to its HTTP and DNS ports. */
+    private Node place(
+            LauncherProcess.Setup setup,
+            String name,
+            String address,
+            boolean server,
+            int portOffset,
+            @Nullable PowerCut disk,
+            @Nullable WallClock clock)
+            throws IOException {
+        int http = HTTP + portOffset;
+        int dns = DNS + portOffset;
+        setup.ports(http, dns, 8301, 8300, 8302);
         if (network == null) {
-            setup.with("client_addr", address).reachedAt(address, HTTP);
-            return new Node(name, address, server, setup.prepare(), List.of(), null, disk, clock);
+            setup.with("client_addr", address).reachedAt(address, http);
+            return new Node(
+                    name, address, server, dns, setup.prepare(), List.of(), null, disk, clock);
         }
-        var door = new Door(network.file(address), HTTP);
+        var door = new Door(network.file(address), http);
         List<String> entry = network.entry(address);
         setup.behind(entry).reachedAt("127.0.0.1", door.outsidePort());
-        return new Node(name, address, server, setup.prepare(), entry, door, disk, clock);
+        return new Node(name, address, server, dns, setup.prepare(), entry, door, disk, clock);
+    }
+
+    /** Adds a host without an agent to the network and returns its address. */
+    public String addHost() {
+        addedHosts++;
+        if (network == null) {
+            String first = nodes.getFirst().address();
+            return first.substring(0, first.lastIndexOf('.') + 1) + (nodes.size() + addedHosts);
+        }
+        try {
+            return network.addHost();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /**
+     * Prepares a guest without starting it. A guest is an agent on the cluster's network that is
+     * not one of its {@link #nodes}, for example a server of a second cluster. It does not inherit
+     * the plan's configuration. Its HTTP and DNS ports differ from those of the nodes, so requests
+     * to a stopped node never reach a guest that has taken over its address.
+     *
+     * @param address an address from {@link #addHost}, or that of a stopped agent
+     * @param config configuration keys; the guest is a client agent unless {@code server} is true
+     */
+    public Node prepareGuest(String name, String address, Map<String, ?> config) {
+        boolean server = Boolean.TRUE.equals(config.get("server"));
+        LauncherProcess.Setup setup = setup(name, address, server);
+        config.forEach(setup::with);
+        int portOffset = 1 + preparedGuests++ % (DNS - HTTP - 1);
+        try {
+            Node guest = place(setup, name, address, server, portOffset, null, null);
+            guests.add(guest);
+            return guest;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Kills a guest and deletes its files. */
+    public void removeGuest(Node guest) {
+        guests.remove(guest);
+        guest.close();
+    }
+
+    private List<Node> nodesAndGuests() {
+        return Stream.concat(nodes.stream(), guests.stream()).toList();
     }
 
     public List<Node> nodes() {
@@ -380,7 +448,7 @@ public final class Cluster implements AutoCloseable {
     public void isolate(Collection<Node> side) {
         Network net = network();
         for (Node one : side) {
-            for (Node other : nodes) {
+            for (Node other : nodesAndGuests()) {
                 if (!side.contains(other)) {
                     net.lose(one.address(), other.address(), 100);
                     net.lose(other.address(), one.address(), 100);
@@ -467,7 +535,10 @@ public final class Cluster implements AutoCloseable {
     /** The ends of all logs, to be shown with a failure. */
     public String logTails() {
         return String.join(
-                "\n", nodes.stream().map(node -> node + " " + node.agent().logTail()).toList());
+                "\n",
+                nodesAndGuests().stream()
+                        .map(node -> node + " " + node.agent().logTail())
+                        .toList());
     }
 
     /** Nodes whose process has ended though no test has killed or stopped it. */
@@ -482,7 +553,7 @@ public final class Cluster implements AutoCloseable {
         nodes.stream()
                 .filter(node -> node.agent().isAlive())
                 .forEach(node -> node.agent().process().destroyForcibly());
-        nodes.forEach(Node::close);
+        nodesAndGuests().forEach(Node::close);
         if (network != null) {
             try {
                 network.close();

@@ -11,6 +11,7 @@ import java.net.InetSocketAddress;
 import java.net.StandardProtocolFamily;
 import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
+import java.nio.channels.DatagramChannel;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
@@ -56,6 +57,11 @@ final class Door implements AutoCloseable {
     /** A listener inside. */
     ServerSocketChannel listen(InetSocketAddress address) throws IOException {
         return inside(() -> ServerSocketChannel.open(StandardProtocolFamily.INET).bind(address));
+    }
+
+    /** Opens a UDP socket in the namespace. */
+    DatagramChannel openDatagramChannel() throws IOException {
+        return inside(() -> DatagramChannel.open(StandardProtocolFamily.INET));
     }
 
     private <T> T inside(Callable<T> action) throws IOException {

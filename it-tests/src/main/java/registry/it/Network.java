@@ -98,13 +98,8 @@ final class Network implements AutoCloseable {
         var script = new StringBuilder(SWEEP_STALE + "set -e\n");
         script.append("ip netns add HUB\nip -n HUB link add br0 type bridge\n");
         script.append("ip -n HUB link set br0 up\n");
-        for (int number = 1; number <= size; number++) {
-            String address = PREFIX + number;
-            nodes.add(address);
-            script.append(
-                    ADD.replace("NODE", namespace(address))
-                            .replace("NUMBER", Integer.toString(number))
-                            .replace("ADDRESS", address));
+        for (int i = 0; i < size; i++) {
+            script.append(allocateHost());
         }
         try {
             sh(script.toString().replace("HUB", hub()));
@@ -112,6 +107,21 @@ final class Network implements AutoCloseable {
             close();
             throw e;
         }
+    }
+
+    /** Connects one more host to the switch and returns its address. */
+    synchronized String addHost() throws IOException {
+        sh("set -e\n" + allocateHost().replace("HUB", hub()));
+        return nodes.getLast();
+    }
+
+    /** Allocates the next address and returns the script that creates its namespace. */
+    private String allocateHost() {
+        String address = PREFIX + (nodes.size() + 1);
+        nodes.add(address);
+        return ADD.replace("NODE", namespace(address))
+                .replace("NUMBER", number(address))
+                .replace("ADDRESS", address);
     }
 
     /** The nodes' addresses. */

@@ -2,13 +2,16 @@ package registry.it;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.DatagramSocket;
 import java.net.InetSocketAddress;
+import java.nio.channels.DatagramChannel;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.client.RegistryClient;
@@ -18,6 +21,7 @@ public final class Node {
     private final String name;
     private final String address;
     private final boolean server;
+    private final int dnsPort;
     private final LauncherProcess agent;
     private final List<String> entry;
     private final @Nullable Door door;
@@ -28,6 +32,7 @@ public final class Node {
             String name,
             String address,
             boolean server,
+            int dnsPort,
             LauncherProcess agent,
             List<String> entry,
             @Nullable Door door,
@@ -36,6 +41,7 @@ public final class Node {
         this.name = name;
         this.address = address;
         this.server = server;
+        this.dnsPort = dnsPort;
         this.agent = agent;
         this.entry = entry;
         this.door = door;
@@ -135,6 +141,14 @@ public final class Node {
         }
     }
 
+    /** Opens a UDP socket that is connected to the agent's DNS port. The caller closes it. */
+    public DatagramSocket openDnsSocket() throws IOException {
+        DatagramChannel channel =
+                door == null ? DatagramChannel.open() : door.openDatagramChannel();
+        return channel.connect(new InetSocketAddress(door == null ? address : "127.0.0.1", dnsPort))
+                .socket();
+    }
+
     /** Words to put before a command so that it runs in the node's network. */
     public List<String> entry() {
         return entry;
@@ -156,6 +170,58 @@ public final class Node {
     public void freeDisk() {
         try {
             Files.deleteIfExists(filler());
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /**
+     * Blocks every write to the node's disk until {@link #resumeDisk} is called, the cluster is
+     * closed, or this JVM exits. Needs {@link Cluster.Plan#disks}.
+     *
+     * <p>A process that is blocked in a write cannot exit, so resume the disk before {@link #kill}.
+     */
+    public void hangDisk() {
+        try {
+            disk().freeze();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Ends {@link #hangDisk}. Does nothing if the disk is not hung. */
+    public void resumeDisk() {
+        try {
+            if (disk != null) {
+                disk.thaw();
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /**
+     * Replaces this node's data directory with a copy of another's. Neither agent may be writing.
+     */
+    public void copyDataFrom(Node source) {
+        wipe();
+        List<String> command =
+                List.of("cp", "-a", source.agent.dataDir().toString(), agent.dataDir().toString());
+        Launcher.Result result = Launcher.run(command, Map.of(), "");
+        if (result.exit() != 0) {
+            throw new IllegalStateException(command + " failed: " + result.all());
+        }
+    }
+
+    /**
+     * Writes a {@code raft/peers.json} that makes this server the only voter at its next start. The
+     * server must be stopped.
+     */
+    public void writePeersJson() {
+        try {
+            Files.writeString(
+                    Files.createDirectories(agent.dataDir().resolve("raft")).resolve("peers.json"),
+                    "[{\"address\": \"%s:8300\"}]".formatted(address));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -188,6 +254,7 @@ public final class Node {
     }
 
     void close() {
+        resumeDisk();
         try {
             if (agent.isAlive()) {
                 agent.kill();

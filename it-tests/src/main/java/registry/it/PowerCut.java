@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A small disk whose power can be cut: an ext4 file system in a file. What a process has written
@@ -29,10 +30,26 @@ public final class PowerCut implements AutoCloseable {
             umount "$1"
             """;
 
+    /**
+     * Keeps the file system at $1 frozen until standard input is closed, which also happens when
+     * this JVM is killed. The working directory stays valid after the {@link Watchdog} has detached
+     * the mount. The {@code mountpoint} guard prevents freezing the host's own file system.
+     */
+    private static final String FREEZE =
+            """
+            trap '' INT TERM HUP PIPE
+            PATH=/usr/sbin:/sbin:/usr/bin:/bin
+            cd "$1" && mountpoint . >/dev/null && fsfreeze -f . || exit
+            echo frozen
+            read -r ignored
+            fsfreeze -u .
+            """;
+
     private final Path base;
     private final Path image;
     private final Path left;
     private final Path mountPoint;
+    private @Nullable Process freezer;
 
     private PowerCut(Path base) {
         this.base = base;
@@ -97,6 +114,37 @@ public final class PowerCut implements AutoCloseable {
         mount();
     }
 
+    /** Blocks every write to this disk until {@link #thaw} is called. Reads still succeed. */
+    void freeze() throws IOException {
+        if (freezer != null) {
+            return;
+        }
+        Process process =
+                new ProcessBuilder("setsid", "sh", "-c", FREEZE, "freeze", mountPoint.toString())
+                        .redirectErrorStream(true)
+                        .start();
+        String output = process.inputReader().readLine();
+        if (!"frozen".equals(output)) {
+            process.getOutputStream().close();
+            throw new IOException("failed to freeze " + mountPoint + ": " + output);
+        }
+        freezer = process;
+    }
+
+    /** Lets blocked writes continue. Does nothing if the disk is not frozen. */
+    void thaw() throws IOException {
+        Process process = freezer;
+        if (process == null) {
+            return;
+        }
+        freezer = null;
+        process.getOutputStream().close();
+        String output = process.inputReader().readAllAsString();
+        if (process.onExit().join().exitValue() != 0) {
+            throw new IOException("failed to thaw " + mountPoint + ": " + output);
+        }
+    }
+
     private void mount() throws IOException {
         run("mount", "-o", MOUNT_OPTIONS, image.toString(), mountPoint.toString());
     }
@@ -117,6 +165,7 @@ public final class PowerCut implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
+        thaw();
         if (Launcher.run(List.of("mountpoint", "-q", mountPoint.toString()), Map.of(), "").exit()
                 == 0) {
             unmount();

@@ -1,0 +1,51 @@
+package registry.it;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Test;
+
+/** Verifies that a hung test disk blocks writes and is always released. */
+final class HungDiskIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    /** Runs in a child JVM: freezes a disk, prints its mount point, and waits to be killed. */
+    public static void main(String[] args) throws IOException {
+        PowerCut disk = PowerCut.ofMebibytes(16);
+        disk.freeze();
+        System.out.println(disk.folder());
+        System.in.read();
+    }
+
+    @Test
+    void blockedWriteContinuesWhenTheTestProcessIsKilled() throws Exception {
+        try {
+            PowerCut.ofMebibytes(16).close();
+        } catch (IOException e) {
+            assertThat(Sandbox.isRequired()).as("loop devices are required: %s", e).isFalse();
+            Assumptions.abort(e.getMessage());
+        }
+        String java = ProcessHandle.current().info().command().orElseThrow();
+        String classPath = System.getProperty("java.class.path");
+        Process test = new ProcessBuilder(java, "-cp", classPath, getClass().getName()).start();
+        try {
+            Path folder = Path.of(test.inputReader().readLine());
+            Process writer =
+                    new ProcessBuilder(List.of("touch", folder.resolve("file").toString())).start();
+            assertThat(writer.waitFor(300, TimeUnit.MILLISECONDS)).as("write finished").isFalse();
+
+            test.destroyForcibly();
+
+            await().atMost(TIMEOUT).until(() -> !writer.isAlive() && !Files.exists(folder));
+        } finally {
+            test.destroyForcibly();
+        }
+    }
+}
