@@ -55,6 +55,9 @@ services:
     # datacenter: dc2             # asked in place of the agent's own
     # backup: dc3                 # a datacenter, or a service of this file, that serves while no own instance is alive
     # port: 8080                  # in place of the registered one
+    # port_from_meta: http_port   # the Meta key that contains the port
+    # hostnames: false            # true: resolve addresses that are host names
+    # resolve_interval: 5s        # how often host names are resolved
     # route: {frontend: public, hosts: [www.example.org, "*.example.org"], paths: [/shop]}
     # tls: {certificate: /etc/haproxy/web.pem}
     # server_tls: {ca: "@system-ca", name: web.internal, verify: required}
@@ -64,6 +67,7 @@ services:
     # slots: 8                    # servers prepared; more instances than that cost one reload
     # health: passing             # warning: instances with a warning check take traffic too
     # weights: registration       # equal: all the same
+    # split: [{tags: [canary], percent: 5}]   # fixed percentages for subsets of the instances
     # drain: 30s                  # how long connections to an instance that leaves may last
     # on_empty: keep              # all critical: keep the last ones, drop them, or {after: 30s}
     # check: {path: /health, expect: 200-399, interval: 500ms, fast_interval: 200ms, fall: 2, rise: 1}

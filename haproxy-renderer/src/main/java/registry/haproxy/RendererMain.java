@@ -1,5 +1,6 @@
 package registry.haproxy;
 
+import java.security.Security;
 import ch.qos.logback.classic.Level;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -42,6 +43,9 @@ public final class RendererMain {
 
     public static void main(String[] words) {
         HostEnvironment.takeName(RendererMain.class);
+        // The JVM's DNS cache would hide a changed record for longer than resolve_interval.
+        Security.setProperty("networkaddress.cache.ttl", "0");
+        Security.setProperty("networkaddress.cache.negative.ttl", "0");
         if (words.length > 0 && words[0].equals("run")) {
             NonBlockingOutput.replaceStandardOutputs(lines ->
                     LoggerFactory.getLogger(RendererMain.class)

@@ -66,7 +66,8 @@ final class StatusCommand {
         if (row.hasNonNull("error")) {
             tell("  registry: %s", text(row, "error"));
         }
-        boolean right = true;
+        // If all instances are skipped, HAProxy has no server although the service has instances.
+        boolean right = row.path("instances").asInt() > 0 || row.path("skipped").asInt() == 0;
         for (JsonNode one : row.path("differences")) {
             String state = text(one, "state");
             if (!state.equals("down")) {

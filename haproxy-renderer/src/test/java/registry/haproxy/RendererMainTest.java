@@ -1,5 +1,7 @@
 package registry.haproxy;
 
+import registry.haproxy.runtime.Slot;
+import registry.haproxy.engine.StatusBoard;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -129,6 +131,7 @@ class RendererMainTest {
                                 "-Xms16m",
                                 "-XX:MaxNewSize=24m",
                                 "-Xmx64m",
+                                "-Djdk.net.hosts.file=" + folder.resolve("hosts"),
                                 RendererMain.class.getName(),
                                 "run",
                                 "-exec",
@@ -216,5 +219,71 @@ class RendererMainTest {
                                 .start()
                                 .waitFor())
                 .isZero();
+    }
+
+    @Test
+    void followsDnsRecordAndKeepsLastAddressWhenLookupFails() throws Exception {
+        Path log = folder.resolve("log");
+        Path hosts = Files.writeString(folder.resolve("hosts"), "127.0.0.5 db.example\n");
+        registry.putWith("db", "d1", 1, "\"Address\":\"db.example\",\"Meta\":{\"sql\":\"20005\"}");
+        write(
+                "  db: {bind: '127.0.0.1:%d', hostnames: true, resolve_interval: 100ms, port_from_meta: sql}"
+                        .formatted(other));
+        Process process = run(log);
+        try {
+            awaitOnlyServer("db", "127.0.0.5:20005");
+
+            Files.writeString(hosts, "::1 db.example\n127.0.0.6 db.example\n");
+            awaitOnlyServer("db", "127.0.0.6:20005");
+
+            Files.writeString(hosts, "");
+            await().atMost(30, SECONDS)
+                    .until(() -> Files.readString(log).contains("last_address=127.0.0.6"));
+            process.destroy();
+            assertThat(process.waitFor(20, SECONDS)).isTrue();
+
+            // The new port shows that the address is combined with a current response.
+            registry.putWith(
+                    "db", "d1", 1, "\"Address\":\"db.example\",\"Meta\":{\"sql\":\"20006\"}");
+            process = run(log);
+            awaitOnlyServer("db", "127.0.0.6:20006");
+        } finally {
+            process.destroy();
+            process.waitFor(20, SECONDS);
+        }
+    }
+
+    private void awaitOnlyServer(String backend, String endpoint) {
+        await().atMost(60, SECONDS)
+                .ignoreExceptions()
+                .untilAsserted(() ->
+                        assertThat(Slot.parse(servers(backend)).get(backend))
+                                .filteredOn(Slot::isInService)
+                                .extracting(slot -> slot.endpoint().toString())
+                                .containsExactly(endpoint));
+    }
+
+    @Test
+    void statusFailsWhenAllInstancesOfServiceAreSkipped() throws Exception {
+        registry.put("web", "w2", "web2.example", 20002);
+        try (var renderer =
+                new Renderer(InputReader.read(folder.resolve("in.yaml")), true, Redirect.DISCARD)) {
+            renderer.start();
+            await().atMost(30, SECONDS).until(() -> execute("status") == 0);
+
+            registry.remove("web", "w1");
+
+            await().atMost(30, SECONDS)
+                    .until(() ->
+                            StatusBoard.read(folder.resolve("data"))
+                                                    .at("/services/0/differences")
+                                                    .size()
+                                            == 1
+                                    && StatusBoard.read(folder.resolve("data"))
+                                                    .at("/services/0/instances")
+                                                    .asInt()
+                                            == 0);
+            assertThat(execute("status")).isEqualTo(1);
+        }
     }
 }

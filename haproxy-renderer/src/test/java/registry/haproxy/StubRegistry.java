@@ -74,6 +74,23 @@ public final class StubRegistry implements AutoCloseable {
                         .formatted(json(id), service, json(address), port));
     }
 
+    /**
+     * Registers a passing instance on the loopback address.
+     *
+     * @param fields additional JSON fields of the service, such as {@code "Tags":["canary"]}
+     */
+    synchronized void putWith(String service, String id, int port, String fields) {
+        putRaw(
+                service,
+                id,
+                """
+                {"Node":{"Node":"n1","Address":"127.0.0.1"},
+                 "Service":{"ID":"%s","Service":"%s","Port":%d,%s},
+                 "Checks":[{"CheckID":"serfHealth","Status":"passing"}]}
+                """
+                        .formatted(id, service, port, fields));
+    }
+
     /** Lists the service, as if an instance had the tag. */
     synchronized void tag(String service, String tag) {
         tags.put(service, tag);

@@ -1,7 +1,8 @@
 package registry.haproxy.catalog;
 
+import java.util.Map;
+import java.util.HashMap;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -17,7 +18,7 @@ import registry.haproxy.config.RendererConfig.ServiceConfig;
 public final class CatalogWatches implements AutoCloseable {
     private final DesiredState desired;
     private final Consumer<String> changed;
-    private final List<Thread> watches = new ArrayList<>();
+    private final Map<ServiceWatch, Thread> watches = new HashMap<>();
     private volatile List<RegistryClient> clients = List.of();
 
     /**
@@ -35,7 +36,7 @@ public final class CatalogWatches implements AutoCloseable {
         clients = clients(config);
         for (ServiceConfig service : config.services()) {
             var watch = new ServiceWatch(clients, service, config.waitTime(), desired, changed);
-            watches.add(Thread.ofVirtual().name("watch-" + service.key()).start(watch));
+            watches.put(watch, Thread.ofVirtual().name("watch-" + service.key()).start(watch));
         }
     }
 
@@ -73,14 +74,18 @@ public final class CatalogWatches implements AutoCloseable {
         DesiredState desired = DesiredState.of(config);
         List<RegistryClient> clients = clients(config);
         for (ServiceConfig service : config.services()) {
-            new ServiceWatch(clients, service, config.waitTime(), desired, _ -> {}).once();
+            try (var watch =
+                    new ServiceWatch(clients, service, config.waitTime(), desired, _ -> {})) {
+                watch.once();
+            }
         }
         return desired;
     }
 
     @Override
     public synchronized void close() {
-        watches.forEach(Thread::interrupt);
+        watches.values().forEach(Thread::interrupt);
+        watches.keySet().forEach(ServiceWatch::close);
         watches.clear();
         clients.forEach(RegistryClient::close);
     }

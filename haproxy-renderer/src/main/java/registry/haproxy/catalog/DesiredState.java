@@ -1,5 +1,8 @@
 package registry.haproxy.catalog;
 
+import java.net.InetAddress;
+import java.util.function.Predicate;
+import registry.haproxy.config.RendererConfig.Subset;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
@@ -120,7 +123,33 @@ public final class DesiredState {
      * The members to serve. Empty while nothing is known, which does not mean that there are none.
      */
     public synchronized Optional<List<DesiredServer>> members(ServiceConfig service) {
-        return known(service).members(service, clock.instant());
+        return members(service, _ -> true);
+    }
+
+    /**
+     * Returns the members to serve, like {@link #members(ServiceConfig)}, with weights that keep
+     * the percentages of a split although HAProxy cannot use some instances.
+     *
+     * @param isUp whether HAProxy can send requests to an address now
+     */
+    public synchronized Optional<List<DesiredServer>> members(
+            ServiceConfig service, Predicate<Endpoint> isUp) {
+        return known(service)
+                .members(service, clock.instant())
+                .map(members -> ServerWeights.assign(members, service.split(), isUp));
+    }
+
+    /** Returns the last addresses of the service's host names, even if its selectors changed. */
+    synchronized Map<String, InetAddress> resolved(String serviceKey) {
+        KnownService known = services.get(serviceKey);
+        return known == null ? Map.of() : known.resolved;
+    }
+
+    /** Stores the addresses of the service's host names, unless the thread is interrupted. */
+    synchronized void setResolved(ServiceConfig service, Map<String, InetAddress> addresses) {
+        if (!Thread.currentThread().isInterrupted()) {
+            asked(service).resolved = addresses;
+        }
     }
 
     /** Instances in the answer whose drain time has passed. */
@@ -185,6 +214,15 @@ public final class DesiredState {
         }
         if (service.port() != null) {
             question += " port=" + service.port();
+        }
+        if (service.portFromMeta() != null) {
+            question += " port_from_meta=" + service.portFromMeta();
+        }
+        if (service.hostnames()) {
+            question += " hostnames";
+        }
+        if (!service.split().isEmpty()) {
+            question += " split=" + service.split().stream().map(Subset::selectors).toList();
         }
         if (known == null || !known.question.equals(question)) {
             known = new KnownService(question, false);

@@ -1,8 +1,9 @@
 package registry.haproxy.catalog;
 
+import java.util.stream.Collectors;
+import registry.haproxy.config.RendererConfig.Subset;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.IntNode;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.util.ArrayList;
@@ -31,13 +32,14 @@ public record HealthAnswer(
         Set<Endpoint> failing,
         Set<Endpoint> others,
         List<SkippedInstance> skipped) {
-    private static final int MAX_WEIGHT = 256;
     private static final int MAX_NAME = 255;
 
     /**
-     * @throws IOException when the body is not a list; then nothing is known
+     * Returns the entries of a response.
+     *
+     * @throws IOException if the body is not a JSON array
      */
-    static HealthAnswer parse(byte[] body, ServiceConfig service) throws IOException {
+    static List<JsonNode> entries(byte[] body) throws IOException {
         JsonNode list;
         try {
             list = Json.mapper().readTree(body);
@@ -47,25 +49,58 @@ public record HealthAnswer(
         if (!list.isArray()) {
             throw new IOException("the answer is not a list");
         }
+        return list.valueStream().toList();
+    }
+
+    /** Returns the host names that must be resolved to serve these entries. */
+    static Set<String> hostnames(List<JsonNode> entries, ServiceConfig service) {
+        return entries.stream()
+                .filter(entry -> hasMeta(entry, service))
+                .flatMap(entry -> validAddress(entry, service).stream())
+                .filter(InstanceAddress::isHostname)
+                .map(InstanceAddress::host)
+                .collect(Collectors.toSet());
+    }
+
+    private static Optional<InstanceAddress> validAddress(JsonNode entry, ServiceConfig service) {
+        try {
+            return Optional.of(InstanceAddress.of(entry, service));
+        } catch (IllegalArgumentException e) {
+            return Optional.empty();
+        }
+    }
+
+    /**
+     * Sorts the entries of a response by what HAProxy should do with them.
+     *
+     * @param resolved the current address of each host name that has one
+     */
+    static HealthAnswer of(
+            List<JsonNode> entries, ServiceConfig service, Map<String, InetAddress> resolved) {
         Map<Endpoint, DesiredServer> members = new HashMap<>();
         Set<Endpoint> failing = new HashSet<>();
         Set<Endpoint> others = new HashSet<>();
         List<SkippedInstance> skipped = new ArrayList<>();
-        for (JsonNode entry : list) {
+        for (JsonNode entry : entries) {
             String node = entry.path("Node").path("Node").asText();
             String id = entry.path("Service").path("ID").asText();
             String name = Printable.of(node + "/" + id);
             try {
                 refuseBadName(id);
                 refuseBadName(node);
-                Optional<DesiredServer> member = member(entry, name, service);
+                InstanceAddress address = InstanceAddress.of(entry, service);
+                if (address.isHostname() && !hasMeta(entry, service)) {
+                    continue; // The names of instances that are not selected are not resolved.
+                }
+                Endpoint endpoint = address.resolve(resolved);
+                Optional<DesiredServer> member = member(entry, endpoint, name, service);
                 if (member.isPresent()) {
                     members.merge(
                             member.get().endpoint(),
                             member.get(),
                             (first, second) -> oneOf(first, second, skipped));
                 } else {
-                    (hasMeta(entry, service) ? failing : others).add(endpoint(entry, service));
+                    (hasMeta(entry, service) ? failing : others).add(endpoint);
                 }
             } catch (IllegalArgumentException e) {
                 skipped.add(new SkippedInstance(name, String.valueOf(e.getMessage())));
@@ -94,7 +129,8 @@ public record HealthAnswer(
 
     /** This answer, when {@code all} has every instance of the service. */
     HealthAnswer among(HealthAnswer all) {
-        Set<Endpoint> rest = new HashSet<>(all.others);
+        Set<Endpoint> rest = new HashSet<>(others);
+        rest.addAll(all.others);
         rest.addAll(all.failing);
         all.members.forEach(member -> rest.add(member.endpoint()));
         return new HealthAnswer(members, failing, rest, skipped);
@@ -115,7 +151,7 @@ public record HealthAnswer(
 
     /** Empty when the instance is as good as any but may not take traffic now. */
     private static Optional<DesiredServer> member(
-            JsonNode entry, String name, ServiceConfig service) {
+            JsonNode entry, Endpoint endpoint, String name, ServiceConfig service) {
         if (!hasMeta(entry, service)) {
             return Optional.empty();
         }
@@ -140,50 +176,39 @@ public record HealthAnswer(
                 service.weights().equals("registration")
                         ? weight(instance.path("Weights").path(warning ? "Warning" : "Passing"))
                         : 1;
-        return Optional.of(new DesiredServer(endpoint(entry, service), weight, draining, name));
+        int subset = subset(entry, service.split());
+        return Optional.of(new DesiredServer(endpoint, weight, draining, name, subset));
+    }
+
+    /** Returns the position of the first matching subset, as in {@link DesiredServer#subset}. */
+    private static int subset(JsonNode entry, List<Subset> split) {
+        JsonNode instance = entry.path("Service");
+        for (int at = 0; at < split.size(); at++) {
+            Subset subset = split.get(at);
+            List<String> tags = instance.path("Tags").valueStream().map(JsonNode::asText).toList();
+            // The registry's own tag filter ignores case, too.
+            if (subset.tags().stream()
+                            .allMatch(tag -> tags.stream().anyMatch(tag::equalsIgnoreCase))
+                    && containsAll(instance.path("Meta"), subset.meta())
+                    && containsAll(entry.path("Node").path("Meta"), subset.nodeMeta())) {
+                return at + 1;
+            }
+        }
+        return DesiredServer.NO_SUBSET;
     }
 
     private static boolean hasMeta(JsonNode entry, ServiceConfig service) {
-        JsonNode meta = entry.path("Service").path("Meta");
-        return service.meta().entrySet().stream()
-                .allMatch(
-                        wanted -> meta.path(wanted.getKey()).asText("").equals(wanted.getValue()));
+        return containsAll(entry.path("Service").path("Meta"), service.meta());
     }
 
-    private static Endpoint endpoint(JsonNode entry, ServiceConfig service) {
-        JsonNode port =
-                service.port() == null
-                        ? entry.path("Service").path("Port")
-                        : IntNode.valueOf(service.port());
-        if (!port.isIntegralNumber()
-                || !port.canConvertToInt()
-                || port.intValue() < 1
-                || port.intValue() > 65535) {
-            throw new IllegalArgumentException(
-                    "port " + Printable.of(port.toString()) + " is not between 1 and 65535");
-        }
-        String own = entry.path("Service").path("Address").asText();
-        String text = own.isEmpty() ? entry.path("Node").path("Address").asText() : own;
-        Optional<InetAddress> address = Endpoint.parseAddress(text);
-        if (address.isEmpty()) {
-            throw new IllegalArgumentException(
-                    "address " + Printable.quoted(text) + " is not an IP address");
-        }
-        // 0.0.0.0 would send each request to the address that its client had asked for.
-        if (address.get().isAnyLocalAddress() || address.get().isMulticastAddress()) {
-            throw new IllegalArgumentException(
-                    "address " + address.get().getHostAddress() + " is not that of one host");
-        }
-        var endpoint = new Endpoint(address.get(), port.intValue());
-        if (endpoint.equals(Endpoint.UNUSED)) {
-            throw new IllegalArgumentException(endpoint + " marks an unused server");
-        }
-        return endpoint;
+    private static boolean containsAll(JsonNode meta, Map<String, String> wanted) {
+        return wanted.entrySet().stream()
+                .allMatch(pair -> meta.path(pair.getKey()).asText("").equals(pair.getValue()));
     }
 
     private static int weight(JsonNode weight) {
         return weight.isIntegralNumber() && weight.canConvertToInt()
-                ? Math.clamp(weight.intValue(), 0, MAX_WEIGHT)
+                ? Math.max(0, weight.intValue())
                 : 1;
     }
 }

@@ -1,5 +1,6 @@
 package registry.haproxy.catalog;
 
+import java.net.InetAddress;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -43,6 +44,9 @@ final class KnownService {
 
     /** Whose question it was last; null until it is asked. */
     @Nullable ServiceConfig service;
+
+    /** The last address of each host name, which is used until a lookup succeeds. */
+    Map<String, InetAddress> resolved = Map.of();
 
     private final boolean restored;
     private List<DesiredServer> lastGood = List.of();
@@ -168,8 +172,7 @@ final class KnownService {
             draining.add(member.endpoint());
             drainingSince.putIfAbsent(member.endpoint(), now);
             if (!isExpired(member.endpoint(), service, now)) {
-                members.add(
-                        new DesiredServer(member.endpoint(), member.weight(), true, member.name()));
+                members.add(member);
             }
         }
         drainingSince.keySet().retainAll(draining);
@@ -204,6 +207,8 @@ final class KnownService {
         if (emptySince != null) {
             root.put("emptySince", emptySince.toEpochMilli());
         }
+        resolved.forEach((host, address) ->
+                root.withObjectProperty("resolved").put(host, address.getHostAddress()));
         ArrayNode members = root.putArray("members");
         for (DesiredServer member : goneSince == null ? lastGood : List.<DesiredServer>of()) {
             ObjectNode row =
@@ -212,7 +217,8 @@ final class KnownService {
                             .put("port", member.endpoint().port())
                             .put("weight", member.weight())
                             .put("draining", member.draining())
-                            .put("name", member.name());
+                            .put("name", member.name())
+                            .put("subset", member.subset());
             Instant since = drainingSince.get(member.endpoint());
             if (since != null) {
                 row.put("drainingSince", since.toEpochMilli());
@@ -236,12 +242,19 @@ final class KnownService {
                 members.add(
                         new DesiredServer(
                                 endpoint,
-                                Math.clamp(row.path("weight").asInt(1), 0, 256),
+                                Math.max(0, row.path("weight").asInt(1)),
                                 row.path("draining").asBoolean(),
-                                Printable.of(row.path("name").asText())));
+                                Printable.of(row.path("name").asText()),
+                                row.path("subset").asInt()));
             }
         }
         known.lastGood = List.copyOf(members);
+        Map<String, InetAddress> resolved = new HashMap<>();
+        for (Map.Entry<String, JsonNode> host : root.path("resolved").properties()) {
+            Endpoint.parseAddress(host.getValue().asText())
+                    .ifPresent(address -> resolved.put(host.getKey(), address));
+        }
+        known.resolved = resolved;
         known.index = root.path("index").asLong();
         if (root.has("emptySince")) {
             known.emptySince = Instant.ofEpochMilli(root.path("emptySince").asLong());

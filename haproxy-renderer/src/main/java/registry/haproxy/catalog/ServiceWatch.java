@@ -1,5 +1,8 @@
 package registry.haproxy.catalog;
 
+import java.net.InetAddress;
+import com.fasterxml.jackson.databind.JsonNode;
+import org.jspecify.annotations.Nullable;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
@@ -24,7 +27,7 @@ import registry.haproxy.config.RendererConfig.ServiceConfig;
  * that each change is known within milliseconds. It never gives up: after an error it asks the next
  * agent, and pauses when all have failed.
  */
-final class ServiceWatch implements Runnable {
+final class ServiceWatch implements Runnable, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ServiceWatch.class);
     private static final Duration FIRST_PAUSE = Duration.ofMillis(100);
     private static final Duration LONGEST_PAUSE = Duration.ofMillis(700);
@@ -44,11 +47,23 @@ final class ServiceWatch implements Runnable {
     private final DesiredState desired;
     private final Consumer<String> changed;
 
+    private final HostResolver resolver;
+
+    /** The last usable response of a service with host names. Guarded by this object. */
+    private @Nullable Response lastResponse;
+
     private int agent;
     private long index;
     private int failures;
     private boolean empty;
     private List<SkippedInstance> skipped = List.of();
+
+    /**
+     * The entries of a health response.
+     *
+     * @param unfiltered the entries without the service's selectors; only read if nothing matches
+     */
+    private record Response(List<JsonNode> entries, List<JsonNode> unfiltered, long index) {}
 
     /**
      * @param agents at least one; the first is asked until it fails
@@ -67,6 +82,13 @@ final class ServiceWatch implements Runnable {
         this.wait = wait;
         this.desired = desired;
         this.changed = changed;
+        this.resolver = new HostResolver(service, desired.resolved(service.key()), this::republish);
+    }
+
+    /** Stops resolving host names. */
+    @Override
+    public void close() {
+        resolver.close();
     }
 
     /** Asks until the thread is interrupted. */
@@ -130,19 +152,28 @@ final class ServiceWatch implements Runnable {
         long reported =
                 answer.index()
                         .orElseThrow(() -> new IOException("the answer lacks X-Consul-Index"));
-        HealthAnswer health = HealthAnswer.parse(answer.body(), service);
+        List<JsonNode> entries = HealthAnswer.entries(answer.body());
+        HealthAnswer health = HealthAnswer.of(entries, service, resolver.addresses());
+        List<JsonNode> unfiltered = List.of();
         String all = SELECTION.matcher(path).replaceAll("");
         if (health.members().isEmpty() && health.failing().isEmpty() && !all.equals(path)) {
-            // Deregistered, or only no longer selected?
-            byte[] body = client.get(all, IMMEDIATE).body();
-            health = health.among(HealthAnswer.parse(body, service));
+            // Distinguishes deregistered instances from those that no longer match the selectors.
+            unfiltered = HealthAnswer.entries(client.get(all, IMMEDIATE).body());
         }
         if (health.members().isEmpty()
                 && (answer.header("X-Consul-Results-Filtered-By-ACLs").isPresent()
                         || !mayReadKnown(client))) {
             throw new IOException("the token may not read the service or its nodes");
         }
-        answered(client, health, reported);
+        if (failures > 0) {
+            LOG.info("service={} agent={} answers again", service.key(), client.agent());
+            failures = 0;
+        }
+        if (service.hostnames()) {
+            resolveAndPublish(new Response(entries, unfiltered, reported));
+        } else {
+            publish(health.among(HealthAnswer.of(unfiltered, service, Map.of())), reported);
+        }
         return reported;
     }
 
@@ -169,11 +200,30 @@ final class ServiceWatch implements Runnable {
                                 .allMatch(right -> right.path("Allow").asBoolean());
     }
 
-    private void answered(RegistryClient client, HealthAnswer health, long reported) {
-        if (failures > 0) {
-            LOG.info("service={} agent={} answers again", service.key(), client.agent());
-            failures = 0;
+    private void resolveAndPublish(Response response) throws InterruptedException {
+        synchronized (this) {
+            // The resolver is about to drop names that the previous response needs.
+            lastResponse = null;
         }
+        resolver.track(HealthAnswer.hostnames(response.entries(), service));
+        synchronized (this) {
+            lastResponse = response;
+            republish();
+        }
+    }
+
+    /** Publishes the last response with the current addresses of its host names. */
+    private synchronized void republish() {
+        if (lastResponse != null) {
+            Map<String, InetAddress> resolved = resolver.addresses();
+            HealthAnswer health = HealthAnswer.of(lastResponse.entries(), service, resolved);
+            HealthAnswer all = HealthAnswer.of(lastResponse.unfiltered(), service, resolved);
+            desired.setResolved(service, resolved);
+            publish(health.among(all), lastResponse.index());
+        }
+    }
+
+    private void publish(HealthAnswer health, long reported) {
         if (health.members().isEmpty() && !empty) {
             String path = CatalogWatches.path(service);
             LOG.warn("service={} has no healthy instance: {}", service.key(), path);

@@ -1,5 +1,6 @@
 package registry.haproxy.config;
 
+import registry.haproxy.config.RendererConfig.Subset;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -216,6 +217,7 @@ public final class InputReader {
                 input.problem(path, "has a bind, and the name of a frontend: one has to go");
             }
             own(owners, path, "bind", service.bind());
+            validateSplit(path, service.split());
             service.routes()
                     .forEach(route -> refuseLostRoute(path, service, route, entrances, owners));
             if (service.routes().isEmpty()
@@ -237,12 +239,17 @@ public final class InputReader {
             }
         }
         for (int at = 0; at < config.publish().size(); at++) {
-            JsonNode rule = config.publish().get(at);
+            ObjectNode rule = config.publish().get(at);
             String path = "publish[" + at + "]";
             String frontend = rule.get("frontend").textValue();
             if (!entrances.contains(frontend)) {
                 input.problem(path + ".frontend", "\"" + frontend + "\" is not under frontends");
             }
+            validateSplit(
+                    path,
+                    List.of(
+                            MAPPER.convertValue(
+                                    rule.deepCopy().withArray("split"), Subset[].class)));
             own(owners, path, "tag for " + frontend, List.of(rule.get("tag").textValue()));
         }
         if (config.haproxy().template() != null) {
@@ -252,6 +259,29 @@ public final class InputReader {
                     input.problem(
                             "services." + Printable.of(key),
                             "the template names this service, and there is none"));
+        }
+    }
+
+    private void validateSplit(String path, List<Subset> split) {
+        int total = split.stream().mapToInt(Subset::percent).sum();
+        if (total > 100) {
+            input.problem(
+                    path + ".split",
+                    "the percentages add up to " + total + ", expected at most 100");
+        }
+        for (int at = 0; at < split.size(); at++) {
+            Subset subset = split.get(at);
+            String subsetPath = path + ".split[" + at + "]";
+            if (!subset.hasSelector()) {
+                input.problem(
+                        subsetPath,
+                        "expected tags, meta or node_meta; instances in no subset get the remaining percentage");
+            } else if (split.subList(0, at).stream()
+                    .anyMatch(earlier -> earlier.includes(subset))) {
+                input.problem(
+                        subsetPath,
+                        "has no effect, because an earlier subset matches all of its instances");
+            }
         }
     }
 

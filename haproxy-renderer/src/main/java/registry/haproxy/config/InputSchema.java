@@ -137,6 +137,7 @@ public final class InputSchema {
             case "object" ->
                     value.isObject() && value.size() >= rules.path("minProperties").asInt();
             case "array" -> value.isArray() && value.size() >= rules.path("minItems").asInt();
+            case "boolean" -> value.isBoolean();
             case "integer" ->
                     value.canConvertToInt()
                             && value.isIntegralNumber()

@@ -1,5 +1,7 @@
 package registry.haproxy.config;
 
+import java.util.TreeSet;
+import java.util.TreeMap;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.net.InetSocketAddress;
@@ -160,6 +162,9 @@ public record RendererConfig(
             @Nullable String backup,
             @Nullable String standby,
             @Nullable Integer port,
+            @Nullable String portFromMeta,
+            boolean hostnames,
+            Duration resolveInterval,
             Mode mode,
             List<String> bind,
             @Nullable BindTls tls,
@@ -172,6 +177,7 @@ public record RendererConfig(
             String serverOptions,
             String health,
             String weights,
+            List<Subset> split,
             Duration onEmpty,
             Duration drain,
             List<String> frontend,
@@ -179,6 +185,29 @@ public record RendererConfig(
 
         public boolean dynamic() {
             return servers.equals("dynamic");
+        }
+    }
+
+    /** The instances that match all selectors, and their share of the service's traffic. */
+    public record Subset(
+            int percent,
+            List<String> tags,
+            Map<String, String> meta,
+            Map<String, String> nodeMeta) {
+        /** Returns the selectors as text that does not depend on their order. */
+        public String selectors() {
+            return "" + new TreeSet<>(tags) + new TreeMap<>(meta) + new TreeMap<>(nodeMeta);
+        }
+
+        boolean hasSelector() {
+            return !tags.isEmpty() || !meta.isEmpty() || !nodeMeta.isEmpty();
+        }
+
+        /** Returns whether this subset matches every instance that {@code other} matches. */
+        boolean includes(Subset other) {
+            return other.tags.containsAll(tags)
+                    && other.meta.entrySet().containsAll(meta.entrySet())
+                    && other.nodeMeta.entrySet().containsAll(nodeMeta.entrySet());
         }
     }
 

@@ -305,6 +305,9 @@ public final class ConfigRenderer {
         String socket = "stats socket " + haproxy.socket();
         if (haproxy.maxConnections() != null) {
             unlessGiven(out, "maxconn", "maxconn " + haproxy.maxConnections());
+            // HAProxy counts a file descriptor for each unused slot. Without this line it would
+            // exit, instead of logging a warning, if that estimate exceeds the process's limit.
+            unlessGiven(out, "(no )?strict-limits", "no strict-limits");
         }
         unlessGiven(
                 out,

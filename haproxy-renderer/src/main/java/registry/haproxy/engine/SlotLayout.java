@@ -50,21 +50,23 @@ public final class SlotLayout {
             return false;
         }
         if (present >= count(service)) {
-            int count = Math.max(present * 2, powerOfTwo(members(service) * 2));
+            int count = Math.max(present * 2, members(service) * 2);
             counts.put(service.key(), Math.min(MOST, count));
         }
         return true;
     }
 
-    /** Never decreases: an unused slot costs nothing, a reload does. */
+    /**
+     * Returns the number of slots. It never decreases, because that would need a reload. HAProxy
+     * reserves a file descriptor for the check of each slot, even an unused one.
+     */
     int count(ServiceConfig service) {
         Integer known = counts.get(service.key());
         if (known != null) {
             return Math.max(known, service.slots());
         }
         int members = members(service);
-        int least =
-                service.slots() > 0 ? service.slots() : Math.max(LEAST, powerOfTwo(members * 2));
+        int least = service.slots() > 0 ? service.slots() : Math.max(LEAST, members * 2);
         int count = Math.min(MOST, Math.max(least, members));
         // A guess made before the first answer is not held on to.
         if (members > 0) {
@@ -130,9 +132,5 @@ public final class SlotLayout {
             places.set(at, Optional.of(member));
         }
         return List.copyOf(places);
-    }
-
-    static int powerOfTwo(int atLeast) {
-        return atLeast <= 1 ? 1 : Integer.highestOneBit(atLeast - 1) << 1;
     }
 }

@@ -1,5 +1,6 @@
 package registry.haproxy.engine;
 
+import java.util.stream.Collectors;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -55,8 +56,16 @@ public record SlotPlan(
         boolean canDelete = renderer.isAtLeast("3.0.6");
         for (ServiceConfig service : renderer.config().services()) {
             List<Slot> slots = actual.get(service.key());
-            Optional<List<DesiredServer>> members = desired.members(service);
-            if (slots == null || members.isEmpty()) {
+            if (slots == null) {
+                continue;
+            }
+            Set<Endpoint> up =
+                    slots.stream()
+                            .filter(slot -> slot.isInService() && slot.isUp())
+                            .map(Slot::endpoint)
+                            .collect(Collectors.toSet());
+            Optional<List<DesiredServer>> members = desired.members(service, up::contains);
+            if (members.isEmpty()) {
                 continue;
             }
             String options = service.dynamic() ? renderer.addedOptions(service) : "";
@@ -117,7 +126,7 @@ public record SlotPlan(
             DesiredServer member = wanted.get(slot.endpoint());
             if (member != null && slot.equals(homes.get(slot.endpoint()))) {
                 Change change = Change.serve(service.key(), slot, member);
-                boolean isOut = slot.isInService() && member.draining();
+                boolean isOut = slot.isInService() && !member.takesRequests();
                 if (!change.commands().isEmpty()) {
                     (isOut ? plan.outs : plan.ins).add(change);
                 }
@@ -174,8 +183,9 @@ public record SlotPlan(
         return slot.isInService()
                 && slot.isUp()
                 && !slot.isDraining()
+                && slot.weight() > 0
                 && member != null
-                && !member.draining();
+                && member.takesRequests();
     }
 
     /**

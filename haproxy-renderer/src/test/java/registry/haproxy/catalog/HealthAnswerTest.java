@@ -1,5 +1,6 @@
 package registry.haproxy.catalog;
 
+import java.net.InetAddress;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -30,7 +31,14 @@ class HealthAnswerTest {
     private static HealthAnswer parse(String more, String... entries) throws IOException {
         ServiceConfig web = config(more).services().getFirst();
         String body = "[" + String.join(",", entries) + "]";
-        return HealthAnswer.parse(body.getBytes(StandardCharsets.UTF_8), web);
+        return HealthAnswer.of(
+                HealthAnswer.entries(body.getBytes(StandardCharsets.UTF_8)),
+                web,
+                Map.of(
+                        "db.example",
+                        InetAddress.ofLiteral("10.0.0.7"),
+                        "any.example",
+                        InetAddress.ofLiteral("0.0.0.0")));
     }
 
     private static String entry(String id, String address, String port, String more) {
@@ -192,8 +200,7 @@ class HealthAnswerTest {
     @ParameterizedTest
     @ValueSource(strings = {"", "{}", "null", "7", "[", "<html>", "\"x\""})
     void anAnswerThatIsNoListIsNoAnswer(String body) {
-        ServiceConfig web = config("").services().getFirst();
-        assertThatThrownBy(() -> HealthAnswer.parse(body.getBytes(StandardCharsets.UTF_8), web))
+        assertThatThrownBy(() -> HealthAnswer.entries(body.getBytes(StandardCharsets.UTF_8)))
                 .isInstanceOf(IOException.class);
     }
 
@@ -255,5 +262,48 @@ class HealthAnswerTest {
                         .allMatch(server.asMatchPredicate());
             }
         }
+    }
+
+    @Test
+    void usesHostnamesOnlyWhenEnabledAndResolved() throws IOException {
+        String[] entries = {
+            plain("a", "db.example", "80"),
+            plain("b", "unknown.example", "80"),
+            plain("c", "any.example", "80"),
+            plain("d", "0x7f.1", "80"),
+            plain("e", "db.example\nlisten x", "80")
+        };
+        assertThat(parse("", entries).members()).isEmpty();
+        assertThat(parse("", entries).skipped().getFirst().why()).contains("hostnames: true");
+
+        HealthAnswer answer = parse("hostnames: true", entries);
+        assertThat(answer.members())
+                .extracting(member -> member.endpoint().toString())
+                .containsExactly("10.0.0.7:80");
+        assertThat(answer.skipped())
+                .extracting(SkippedInstance::why)
+                .containsExactly(
+                        "host name \"unknown.example\" has not been resolved",
+                        "address 0.0.0.0 is not that of one host",
+                        "address \"0x7f.1\" is not an IP address or a host name",
+                        "address \"db.example\\nlisten x\" is not an IP address or a host name");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "0", "65536", "080", "+80", "80 check", "80\n", "٨٠", "http"})
+    void skipsInstanceWithInvalidMetaPort(String port) throws IOException {
+        String meta = ",\"Meta\":{\"admin\":%s}},\"Checks\":[]";
+        HealthAnswer answer =
+                parse(
+                        "port_from_meta: admin",
+                        entry("bad", "10.0.0.1", "80", meta.formatted(StubRegistry.json(port))),
+                        plain("missing", "10.0.0.2", "80"),
+                        entry("good", "10.0.0.3", "0", meta.formatted("\"9090\"")));
+        assertThat(answer.members())
+                .extracting(member -> member.endpoint().toString())
+                .containsExactly("10.0.0.3:9090");
+        assertThat(answer.skipped())
+                .extracting(SkippedInstance::name)
+                .containsExactly("n1/bad", "n1/missing");
     }
 }

@@ -147,6 +147,12 @@ class InputReaderTest {
                     {frontends: {f: {bind: ':80', default: x}}, services: {w: {bind: ':81'}}} | frontends.f.default: "x" is not a service
                     {frontends: {f: {bind: ':80'}}, services: {w: {bind: ':80'}}} | services.w: bind ":80" is that of frontends.f already
                     {frontends: {f: {bind: ':80'}}, services: {a: {route: {frontend: f}}, b: {route: {frontend: f}}}} | services.b: route of f "*/" is that of services.a already
+                    services: {web: {bind: ':80', hostnames: yes please}} | services.web.hostnames: expected true or false, found "yes please"
+                    services: {web: {bind: ':80', split: [{tags: a}]}} | services.web.split[0].percent: missing
+                    services: {web: {bind: ':80', split: [{percent: 5}]}} | services.web.split[0]: expected tags, meta or node_meta
+                    services: {web: {bind: ':80', split: [{tags: a, percent: 60}, {tags: b, percent: 41}]}} | services.web.split: the percentages add up to 101, expected at most 100
+                    services: {web: {bind: ':80', split: [{tags: a, percent: 1}, {tags: [b, a], percent: 1}]}} | services.web.split[1]: has no effect, because an earlier subset
+                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', split: [{percent: 5}]}]} | publish[0].split[0]: expected tags
                     listen: 127.0.0.1                              | listen: expected an address and port like "127.0.0.1:9199", found "127.0.0.1"
                     {haproxy: {template: nowhere}, services: {web: {bind: ':80'}}} | haproxy.template: cannot be read
                     services: {}                                   | services: expected at least one service, or publish
@@ -218,6 +224,10 @@ class InputReaderTest {
                     datacenter: dc2
                     backup: dc3
                     port: 8080
+                    port_from_meta: p
+                    hostnames: true
+                    resolve_interval: 1s
+                    split: [{percent: 5, tags: t, meta: {a: b}, node_meta: {c: d}}]
                     mode: http
                     bind: ":2"
                     tls: {certificate: c.pem, client_ca: ca.pem, alpn: h2, options: o}

@@ -1,0 +1,146 @@
+package registry.haproxy.catalog;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Optional;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+
+/**
+ * Resolves the host names of one service's instances periodically with the system resolver. A
+ * failed lookup keeps the last address. Lookups run in the background, so a slow name server does
+ * not block updates from the registry. Thread-safe.
+ */
+final class HostResolver implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(HostResolver.class);
+
+    private static final Duration FIRST_LOOKUP_TIMEOUT = Duration.ofMillis(500);
+    private static final int MAX_CONCURRENT_LOOKUPS = 8;
+
+    /** A lookup blocks in native code, where it would pin the carrier of a virtual thread. */
+    private static final ExecutorService LOOKUP_THREADS =
+            Executors.newCachedThreadPool(Thread.ofPlatform().name("lookup").daemon().factory());
+
+    /** IPv4 first, and independent of the order of the DNS records. */
+    private static final Comparator<InetAddress> PREFERENCE =
+            Comparator.<InetAddress>comparingInt(address -> address.getAddress().length)
+                    .thenComparing(InetAddress::getAddress, Arrays::compareUnsigned);
+
+    private final ServiceConfig service;
+    private final Runnable onChange;
+    private final Map<String, InetAddress> addresses;
+    private final Map<String, Thread> refreshers = new HashMap<>();
+    private final Semaphore lookups = new Semaphore(MAX_CONCURRENT_LOOKUPS, true);
+    private boolean closed;
+
+    /**
+     * @param lastKnown addresses to use until a lookup succeeds
+     * @param onChange called on a background thread after an address has changed
+     */
+    HostResolver(ServiceConfig service, Map<String, InetAddress> lastKnown, Runnable onChange) {
+        this.service = service;
+        this.addresses = new ConcurrentHashMap<>(lastKnown);
+        this.onChange = onChange;
+    }
+
+    /** Returns the current address of each name that has been resolved. */
+    Map<String, InetAddress> addresses() {
+        return Map.copyOf(addresses);
+    }
+
+    /** Resolves exactly these names from now on, and waits briefly for those that are new. */
+    void track(Set<String> names) throws InterruptedException {
+        startRefreshers(names).await(FIRST_LOOKUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    }
+
+    private synchronized CountDownLatch startRefreshers(Set<String> names) {
+        refreshers.forEach((name, refresher) -> {
+            if (!names.contains(name)) {
+                refresher.interrupt();
+            }
+        });
+        refreshers.keySet().retainAll(names);
+        addresses.keySet().retainAll(names);
+        List<String> added =
+                names.stream().filter(name -> !closed && !refreshers.containsKey(name)).toList();
+        var firstLookups = new CountDownLatch(added.size());
+        for (String name : added) {
+            refreshers.put(name, Thread.startVirtualThread(() -> refresh(name, firstLookups)));
+        }
+        return firstLookups;
+    }
+
+    private void refresh(String name, CountDownLatch firstLookups) {
+        try {
+            boolean resolved = update(name, true);
+            firstLookups.countDown();
+            while (true) {
+                Thread.sleep(service.resolveInterval());
+                resolved = update(name, resolved);
+            }
+        } catch (InterruptedException e) {
+            // The name is no longer tracked.
+        }
+    }
+
+    /** Looks the name up once and returns whether the lookup succeeded. */
+    private boolean update(String name, boolean logFailure) throws InterruptedException {
+        List<InetAddress> found;
+        lookups.acquire();
+        try {
+            found = LOOKUP_THREADS.submit(() -> lookUp(name)).get();
+        } catch (ExecutionException e) {
+            if (logFailure) {
+                LOG.warn(
+                        "failed to resolve host name: service={} host={} last_address={} error=\"{}\"",
+                        service.key(),
+                        name,
+                        Optional.ofNullable(addresses.get(name))
+                                .map(InetAddress::getHostAddress)
+                                .orElse("none"),
+                        String.valueOf(e.getCause()));
+            }
+            return false;
+        } finally {
+            lookups.release();
+        }
+        // With several records, an instance keeps its address for as long as that is listed.
+        if (!found.contains(addresses.get(name))) {
+            addresses.put(name, Collections.min(found, PREFERENCE));
+            onChange.run();
+        }
+        return true;
+    }
+
+    /** Returns the addresses without IPv6 scopes, which HAProxy does not accept. */
+    private static List<InetAddress> lookUp(String name) throws UnknownHostException {
+        List<InetAddress> found = new ArrayList<>();
+        for (InetAddress address : InetAddress.getAllByName(name)) {
+            found.add(InetAddress.getByAddress(address.getAddress()));
+        }
+        return found;
+    }
+
+    @Override
+    public synchronized void close() {
+        closed = true;
+        refreshers.values().forEach(Thread::interrupt);
+    }
+}

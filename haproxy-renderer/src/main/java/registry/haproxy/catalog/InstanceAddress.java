@@ -1,0 +1,88 @@
+package registry.haproxy.catalog;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.net.InetAddress;
+import java.util.Map;
+import java.util.regex.Pattern;
+import registry.haproxy.config.Printable;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+
+/**
+ * The validated address and port of a registered instance.
+ *
+ * @param host an IP address, or a host name if the service allows host names
+ */
+record InstanceAddress(String host, int port) {
+    /** The last label starts with a letter, because resolvers read "10.1" as an IP address. */
+    private static final Pattern HOSTNAME =
+            Pattern.compile("(?=.{1,254}$)([\\w-]{1,63}\\.)*[A-Za-z][\\w-]{0,62}\\.?");
+
+    /**
+     * Reads the address of one entry of a health response.
+     *
+     * @throws IllegalArgumentException with the reason, if the service cannot use the address
+     */
+    static InstanceAddress of(JsonNode entry, ServiceConfig service) {
+        int port = port(entry.path("Service"), service);
+        String own = entry.path("Service").path("Address").asText();
+        String host = own.isEmpty() ? entry.path("Node").path("Address").asText() : own;
+        var address = new InstanceAddress(host, port);
+        if (!address.isHostname()) {
+            address.resolve(Map.of());
+        } else if (!HOSTNAME.matcher(host).matches()) {
+            throw new IllegalArgumentException(
+                    "address " + Printable.quoted(host) + " is not an IP address or a host name");
+        } else if (!service.hostnames()) {
+            throw new IllegalArgumentException(
+                    "address %s is not an IP address; set \"hostnames: true\" to resolve it"
+                            .formatted(Printable.quoted(host)));
+        }
+        return address;
+    }
+
+    private static int port(JsonNode instance, ServiceConfig service) {
+        if (service.port() != null) {
+            return service.port();
+        }
+        String key = service.portFromMeta();
+        JsonNode port = key == null ? instance.path("Port") : instance.path("Meta").path(key);
+        if (key != null && port.isMissingNode()) {
+            throw new IllegalArgumentException(
+                    "Meta has no key " + Printable.quoted(key) + " (port_from_meta)");
+        }
+        String digits = key == null ? port.toString() : port.asText();
+        if (!digits.matches("[1-9][0-9]{0,4}") || Integer.parseInt(digits) > 65535) {
+            throw new IllegalArgumentException(
+                    "port " + Printable.of(port.toString()) + " is not between 1 and 65535");
+        }
+        return Integer.parseInt(digits);
+    }
+
+    boolean isHostname() {
+        return Endpoint.parseAddress(host).isEmpty();
+    }
+
+    /**
+     * Returns the endpoint for HAProxy. Does not block.
+     *
+     * @param resolved the current address of each host name that has one
+     * @throws IllegalArgumentException with the reason, if there is no usable IP address
+     */
+    Endpoint resolve(Map<String, InetAddress> resolved) {
+        InetAddress address = Endpoint.parseAddress(host).orElse(resolved.get(host));
+        if (address == null) {
+            throw new IllegalArgumentException(
+                    "host name " + Printable.quoted(host) + " has not been resolved");
+        }
+        // With 0.0.0.0, HAProxy would connect to the address that the client connected to.
+        if (address.isAnyLocalAddress() || address.isMulticastAddress()) {
+            throw new IllegalArgumentException(
+                    "address " + address.getHostAddress() + " is not that of one host");
+        }
+        var endpoint = new Endpoint(address, port);
+        if (endpoint.equals(Endpoint.UNUSED)) {
+            throw new IllegalArgumentException(endpoint + " marks an unused server");
+        }
+        return endpoint;
+    }
+}

@@ -1,0 +1,145 @@
+package registry.haproxy.catalog;
+
+import java.util.stream.IntStream;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.Predicate;
+import registry.haproxy.config.RendererConfig.Subset;
+
+/**
+ * Converts registered weights and the percentages of a {@code split} to HAProxy's server weights,
+ * which are integers from 0 to 256.
+ *
+ * <p>A split is implemented with weights in a single backend, so that percentages change without a
+ * reload and session persistence keeps working:
+ *
+ * <ol>
+ *   <li>Each subset's percentage is divided among its available instances in proportion to their
+ *       registered weights. A subset without one contributes nothing, so the others absorb its
+ *       share.
+ *   <li>The results are multiplied by the factor that loses the least precision in rounding.
+ *   <li>The rounding error is carried from one instance of a subset to the next, so that the
+ *       subset's total stays accurate even if it has many instances and a small share.
+ * </ol>
+ */
+final class ServerWeights {
+    private static final int MAX_WEIGHT = 256;
+
+    private ServerWeights() {}
+
+    /**
+     * Returns the members, in the same order, with the weights to set in HAProxy.
+     *
+     * @param isUp whether HAProxy can send requests to an address now
+     */
+    static List<DesiredServer> assign(
+            List<DesiredServer> members, List<Subset> split, Predicate<Endpoint> isUp) {
+        if (split.isEmpty()) {
+            return scale(members);
+        }
+        Predicate<DesiredServer> isAvailable =
+                member -> member.takesRequests() && isUp.test(member.endpoint());
+        return split(
+                members,
+                split,
+                members.stream().anyMatch(isAvailable)
+                        ? isAvailable
+                        : DesiredServer::takesRequests);
+    }
+
+    /** Keeps the ratios of the registered weights. A positive weight never becomes 0. */
+    private static List<DesiredServer> scale(List<DesiredServer> members) {
+        int largest = members.stream().mapToInt(DesiredServer::weight).max().orElse(0);
+        if (largest <= MAX_WEIGHT) {
+            return List.copyOf(members);
+        }
+        double[] weights = members.stream().mapToDouble(DesiredServer::weight).distinct().toArray();
+        double factor = bestFactor(largest, weights);
+        return members.stream()
+                .map(member -> member.withWeight(round(member.weight() * factor)))
+                .toList();
+    }
+
+    private static List<DesiredServer> split(
+            List<DesiredServer> members, List<Subset> split, Predicate<DesiredServer> isAvailable) {
+        List<DesiredServer> available = members.stream().filter(isAvailable).toList();
+        double[] registered = new double[split.size() + 1];
+        available.forEach(member -> registered[member.subset()] += member.weight());
+        double[] shares = shares(split, registered);
+        double largest =
+                available.stream()
+                        .mapToDouble(member -> share(member, shares, registered))
+                        .max()
+                        .orElse(1);
+        double factor = bestFactor(largest, shares);
+
+        double[] exactTotal = new double[shares.length];
+        int[] assignedTotal = new int[shares.length];
+        List<DesiredServer> weighted = new ArrayList<>();
+        for (DesiredServer member : members) {
+            int subset = member.subset();
+            double exact = share(member, shares, registered) * factor;
+            // An unavailable instance keeps a weight, so that it serves as soon as it is up.
+            int weight = round(exact);
+            if (isAvailable.test(member) && exact > 0) {
+                exactTotal[subset] += exact;
+                long total = Math.max(1, Math.round(exactTotal[subset]));
+                weight = Math.clamp(total - assignedTotal[subset], 0, MAX_WEIGHT);
+                assignedTotal[subset] += weight;
+            }
+            weighted.add(member.withWeight(weight));
+        }
+        return List.copyOf(weighted);
+    }
+
+    /**
+     * Returns the percentage of each subset, indexed by {@link DesiredServer#subset}. If only
+     * subsets with 0 percent have available instances, those subsets get equal shares.
+     */
+    private static double[] shares(List<Subset> split, double[] registered) {
+        double[] shares = new double[registered.length];
+        shares[DesiredServer.NO_SUBSET] = 100 - split.stream().mapToInt(Subset::percent).sum();
+        for (int at = 0; at < split.size(); at++) {
+            shares[at + 1] = split.get(at).percent();
+        }
+        if (IntStream.range(0, shares.length).noneMatch(at -> shares[at] * registered[at] > 0)) {
+            Arrays.setAll(shares, at -> registered[at] > 0 ? 1 : shares[at]);
+        }
+        return shares;
+    }
+
+    /** Returns the part of its subset's share that one instance receives. */
+    private static double share(DesiredServer member, double[] shares, double[] registered) {
+        double subsetWeight = Math.max(1, Math.max(registered[member.subset()], member.weight()));
+        return shares[member.subset()] * member.weight() / subsetWeight;
+    }
+
+    /**
+     * Returns the factor that maps {@code largest} to a weight from 128 to 256 and gives {@code
+     * values} the smallest relative rounding error.
+     */
+    private static double bestFactor(double largest, double[] values) {
+        double best = 0;
+        double smallestError = Double.MAX_VALUE;
+        for (int weight = MAX_WEIGHT; weight >= MAX_WEIGHT / 2; weight--) {
+            double factor = weight / largest;
+            double error = 0;
+            for (double value : values) {
+                double exact = value * factor;
+                if (exact > 0) {
+                    error = Math.max(error, Math.abs(Math.max(1, Math.round(exact)) / exact - 1));
+                }
+            }
+            if (error < smallestError - 1e-9) {
+                smallestError = error;
+                best = factor;
+            }
+        }
+        return best;
+    }
+
+    private static int round(double weight) {
+        return weight > 0 ? Math.clamp(Math.round(weight), 1, MAX_WEIGHT) : 0;
+    }
+}

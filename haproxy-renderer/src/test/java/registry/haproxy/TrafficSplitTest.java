@@ -1,0 +1,84 @@
+package registry.haproxy;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import org.junit.jupiter.api.Test;
+
+/** Counts the requests that HAProxy sends to each subset of a service. */
+final class TrafficSplitTest extends CompanionSite {
+    private static final int SAMPLE_SIZE = 200;
+
+    private String split(int percent) {
+        return web("split: [{tags: [canary], percent: %d}]".formatted(percent));
+    }
+
+    private void awaitCanaryPercent(double expected) {
+        await().atMost(60, SECONDS)
+                .untilAsserted(() -> assertThat(canaryPercent()).isCloseTo(expected, within(1.5)));
+    }
+
+    private double canaryPercent() throws IOException {
+        int canary = 0;
+        for (int request = 0; request < SAMPLE_SIZE; request++) {
+            canary += answer(frontend, "x", "/").endsWith("canary") ? 1 : 0;
+        }
+        return 100.0 * canary / SAMPLE_SIZE;
+    }
+
+    @Test
+    void keepsPercentagesWithoutReloadOrFailedRequest() throws Exception {
+        try (var stable = new BackendServer("stable");
+                var failing = new BackendServer("stable");
+                var canary = new BackendServer("canary");
+                var secondCanary = new BackendServer("canary")) {
+            registry.put("web", "s1", "", stable.port());
+            registry.put("web", "s2", "", failing.port());
+            registry.putWith("web", "c1", canary.port(), "\"Tags\":[\"canary\"]");
+            start(split(5));
+            awaitServing(stable.port(), failing.port(), canary.port());
+            long worker = processes().workers().iterator().next();
+            awaitCanaryPercent(5);
+
+            try (var load = new LoadClient(frontend, 200)) {
+                // Each switch sets the weight of every server that is in use to 0.
+                for (int percent : new int[] {100, 0, 100, 0}) {
+                    renderer.replace(config(split(percent)));
+                    awaitCanaryPercent(percent);
+                }
+                load.close();
+                assertThat(load.failures()).isEmpty();
+            }
+
+            renderer.replace(config(split(20)));
+            registry.putWith("web", "c2", secondCanary.port(), "\"Tags\":[\"canary\"]");
+            await().atMost(30, SECONDS)
+                    .until(() -> canaryPercent() > 0 && secondCanary.requests() > 0);
+            awaitCanaryPercent(20);
+
+            // The registry still lists this instance. Only HAProxy's check detects the failure.
+            failing.kill();
+            await().atMost(30, SECONDS).until(() -> status().contains("\"down\": 1"));
+            awaitCanaryPercent(20);
+
+            registry.remove("web", "s1");
+            awaitCanaryPercent(100);
+            assertThat(processes().workers()).containsExactly(worker);
+        }
+    }
+
+    @Test
+    void scalesRegisteredWeightsAbove256() throws Exception {
+        try (var stable = new BackendServer("stable");
+                var canary = new BackendServer("canary")) {
+            registry.putWith("web", "s", stable.port(), "\"Weights\":{\"Passing\":900}");
+            registry.putWith("web", "c", canary.port(), "\"Weights\":{\"Passing\":300}");
+            start(web(""));
+            awaitServing(stable.port(), canary.port());
+            awaitCanaryPercent(25);
+        }
+    }
+}

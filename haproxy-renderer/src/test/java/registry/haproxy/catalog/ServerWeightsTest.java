@@ -1,0 +1,105 @@
+package registry.haproxy.catalog;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
+
+import java.net.InetAddress;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SplittableRandom;
+import org.junit.jupiter.api.Test;
+import registry.haproxy.config.RendererConfig.Subset;
+
+class ServerWeightsTest {
+    private final List<DesiredServer> members = new ArrayList<>();
+
+    private DesiredServer add(int subset, int weight) {
+        var endpoint = new Endpoint(InetAddress.getLoopbackAddress(), 1000 + members.size());
+        members.add(new DesiredServer(endpoint, weight, false, "n/" + endpoint, subset));
+        return members.getLast();
+    }
+
+    private static List<Subset> split(int... percentages) {
+        return Arrays.stream(percentages)
+                .mapToObj(percent -> new Subset(percent, List.of(), Map.of(), Map.of()))
+                .toList();
+    }
+
+    private List<Integer> scaled(int... registered) {
+        members.clear();
+        Arrays.stream(registered).forEach(weight -> add(0, weight));
+        return weights(List.of(), Set.of());
+    }
+
+    private List<Integer> weights(List<Subset> split, Set<Endpoint> down) {
+        return ServerWeights.assign(members, split, endpoint -> !down.contains(endpoint)).stream()
+                .map(DesiredServer::weight)
+                .toList();
+    }
+
+    @Test
+    void scalesLargeWeightsAndKeepsTheirRatio() {
+        assertThat(scaled(256, 7, 0)).containsExactly(256, 7, 0);
+        assertThat(scaled(990, 10)).containsExactly(198, 2);
+        assertThat(scaled(900, 300, 0)).containsExactly(255, 85, 0);
+        assertThat(scaled(65_535, 1)).containsExactly(256, 1);
+    }
+
+    @Test
+    void servesSubsetWithZeroPercentOnlyWhenNoOtherIsAvailable() {
+        DesiredServer stable = add(0, 1);
+        add(1, 1);
+
+        assertThat(weights(split(0), Set.of())).containsExactly(256, 0);
+        assertThat(weights(split(0), Set.of(stable.endpoint()))).containsExactly(256, 256);
+    }
+
+    @Test
+    void keepsPercentagesForAnyNumberOfAvailableInstances() {
+        var random = new SplittableRandom(Long.getLong("registry.seed", 1));
+        for (int round = 0; round < 2000; round++) {
+            int first = random.nextInt(1, 99);
+            int second = random.nextInt(1, 100 - first);
+            int[] percentages = {100 - first - second, first, second};
+            members.clear();
+            Set<Endpoint> down = new HashSet<>();
+            for (int subset = 0; subset < 3; subset++) {
+                for (int count = random.nextInt(random.nextBoolean() ? 4 : 200);
+                        count > 0;
+                        count--) {
+                    DesiredServer member =
+                            add(subset, random.nextBoolean() ? 1 : random.nextInt(1, 2000));
+                    if (random.nextInt(5) == 0) {
+                        down.add(member.endpoint());
+                    }
+                }
+            }
+
+            List<Integer> weights = weights(split(first, second), down);
+
+            double[] actual = new double[3];
+            double[] expected = new double[3];
+            for (int at = 0; at < members.size(); at++) {
+                DesiredServer member = members.get(at);
+                assertThat(weights.get(at)).isBetween(0, 256);
+                if (!down.contains(member.endpoint())) {
+                    actual[member.subset()] += weights.get(at);
+                    expected[member.subset()] = percentages[member.subset()];
+                }
+            }
+            for (int subset = 0; subset < 3; subset++) {
+                if (expected[subset] > 0) {
+                    assertThat(100 * actual[subset] / Arrays.stream(actual).sum())
+                            .as("round %d, subset %d", round, subset)
+                            .isCloseTo(
+                                    100 * expected[subset] / Arrays.stream(expected).sum(),
+                                    within(0.5));
+                }
+            }
+        }
+    }
+}
