@@ -690,6 +690,11 @@ paths:
         - $ref: '#/components/parameters/tag'
         - $ref: '#/components/parameters/node_meta'
         - $ref: '#/components/parameters/passing'
+        - name: passing-index
+          in: query
+          allowEmptyValue: true
+          description: Adds PassingIndex to each entry. Not in Consul
+          schema: {type: string}
         - $ref: '#/components/parameters/near'
         - $ref: '#/components/parameters/cached'
       responses:
@@ -3943,6 +3948,7 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/HealthCheck'
+        PassingIndex: {type: integer, format: int64, description: 'The Raft index since which all checks of the instance and its node have been passing, or 0 if one is not passing. Only with passing-index. Not in Consul'}
     CatalogRegistration:
       type: object
       required: [Node]

@@ -128,6 +128,19 @@ public final class CatalogTable {
         return new ServiceEntry(nodeOf(state, instance), instance.service(), checks);
     }
 
+    /**
+     * Returns the index since which all checks of the entry have been passing. The result is
+     * meaningful only if they are passing now.
+     */
+    public static long passingIndex(StateView state, ServiceEntry entry) {
+        String node = entry.node().node();
+        long recovered =
+                Math.max(
+                        state.index(IndexKeys.recovered(node, "")),
+                        state.index(IndexKeys.recovered(node, entry.service().id())));
+        return Math.max(entry.service().createIndex(), recovered);
+    }
+
     static String checkKey(String node, String checkId) {
         return Keys.join(Keys.fold(node), Keys.fold(checkId));
     }

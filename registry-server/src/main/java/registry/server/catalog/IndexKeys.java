@@ -28,6 +28,16 @@ public final class IndexKeys {
         return "awaited/" + Keys.fold(node) + Keys.END;
     }
 
+    /**
+     * The index at which a check of an instance last stopped failing, because it passed or was
+     * removed.
+     *
+     * @param serviceId empty for the checks of the node itself
+     */
+    static String recovered(String node, String serviceId) {
+        return "recovered/" + Keys.join(Keys.fold(node), Keys.fold(serviceId)) + Keys.END;
+    }
+
     /** Index of a service: its instances, their nodes, and the checks of both. */
     public static String service(String name) {
         return "service/" + Keys.fold(name) + Keys.END;

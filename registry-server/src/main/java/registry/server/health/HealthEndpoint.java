@@ -1,5 +1,7 @@
 package registry.server.health;
 
+import registry.api.Node;
+import registry.api.NodeService;
 import java.util.Collection;
 import java.util.List;
 import java.util.Set;
@@ -49,7 +51,8 @@ public final class HealthEndpoint {
                                     "node-meta",
                                     "filter",
                                     "near",
-                                    "passing")
+                                    "passing",
+                                    "passing-index")
                             .with(Trait.OF_SERVICE),
                     ServerRoute.read(
                             "/v1/health/connect/", HealthEndpoint::inMesh, "filter", "passing"),
@@ -134,6 +137,7 @@ public final class HealthEndpoint {
         Selection selection = Selection.of(request);
         Predicate<ServiceEntry> filter = Filter.of(request.first("filter"), ServiceEntry.class);
         boolean passingOnly = passingOnly(request);
+        boolean withIndex = request.has("passing-index");
         return ReadPlan.of(
                 List.of(IndexKeys.service(name)),
                 state -> CatalogEndpoint.serviceIndex(state, name),
@@ -143,7 +147,22 @@ public final class HealthEndpoint {
                                 .map(instance -> CatalogTable.entry(state, instance))
                                 .filter(filter)
                                 .filter(entry -> !passingOnly || passes(entry))
+                                .<Object>map(
+                                        entry -> withIndex ? IndexedEntry.of(state, entry) : entry)
                                 .toList());
+    }
+
+    /**
+     * A {@link ServiceEntry} as returned for {@code ?passing-index}.
+     *
+     * @param passingIndex the index since which all checks have been passing, or 0 if one is not
+     */
+    record IndexedEntry(
+            Node node, NodeService service, List<HealthCheck> checks, long passingIndex) {
+        static IndexedEntry of(State state, ServiceEntry entry) {
+            long index = passes(entry) ? CatalogTable.passingIndex(state, entry) : 0;
+            return new IndexedEntry(entry.node(), entry.service(), entry.checks(), index);
+        }
     }
 
     private static boolean passingOnly(ServerRequest request) {

@@ -185,4 +185,41 @@ class CatalogEndpointTest {
         assertThat(shown.at("/0/ServiceProxy")).isEqualTo(Json.tree(proxy.getBytes(UTF_8)));
         assertThat(shown.at("/0/ServiceConnect").toString()).isEqualTo("{\"Native\":true}");
     }
+
+    @Test
+    void passingIndexMovesOnlyWhenInstanceBecomesPassing() {
+        test.register("{\"Node\":\"n\",\"Address\":\"a\",\"Service\":{\"Service\":\"db\"}}");
+        long registered = test.consensus.index();
+        putCheck("own", "DB", "passing", "first");
+        putCheck("own", "db", "passing", "second");
+        assertThat(passingIndex()).isEqualTo(registered);
+
+        for (String serviceId : List.of("db", "")) {
+            putCheck("other", serviceId, "warning", "");
+            assertThat(passingIndex()).isZero();
+            putCheck("other", serviceId, "passing", "");
+            assertThat(passingIndex()).isEqualTo(test.consensus.index());
+
+            // Maintenance ends with the removal of a critical check.
+            putCheck("other", serviceId, "critical", "");
+            test.deregister("{\"Node\":\"n\",\"CheckID\":\"other\"}");
+            assertThat(passingIndex()).isEqualTo(test.consensus.index());
+        }
+        assertThat(test.text("GET /v1/health/service/", "db")).doesNotContain("PassingIndex");
+    }
+
+    private void putCheck(String id, String serviceId, String status, String output) {
+        test.register(
+                """
+                {"Node":"n","SkipNodeUpdate":true,
+                 "Checks":[{"Name":"%s","ServiceID":"%s","Status":"%s","Output":"%s"}]}
+                """
+                        .formatted(id, serviceId, status, output));
+    }
+
+    private long passingIndex() {
+        return Long.parseLong(
+                test.list("GET /v1/health/service/", "db", "PassingIndex", "passing-index")
+                        .getFirst());
+    }
 }
