@@ -166,8 +166,10 @@ public final class JraftConsensus implements AutoCloseable {
             // In the log it would be sent to the others again and again.
             return CompletableFuture.failedFuture(Proposal.tooLarge(bytes));
         }
-        if (pending.incrementAndGet() > EngineOptions.QUEUE
-                || pendingBytes.addAndGet(bytes) > QUEUE_BYTES) {
+        // Update both counters before the comparison, because ended() decrements both.
+        int queuedCommands = pending.incrementAndGet();
+        long queuedBytes = pendingBytes.addAndGet(bytes);
+        if (queuedCommands > EngineOptions.QUEUE || queuedBytes > QUEUE_BYTES) {
             ended(bytes);
             return CompletableFuture.failedFuture(Proposal.overloaded());
         }

@@ -1,5 +1,6 @@
 package registry.server.raft;
 
+import java.util.concurrent.Semaphore;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -278,6 +279,47 @@ class JraftConsensusTest {
             assertThat(ledger.numbers()).hasSize(6000 - refused.size());
             consensus.propose(Ledger.command(6000, 0)).join();
         }
+    }
+
+    @Test
+    void byteLimitHoldsAfterCommandLimitWasExceeded() throws Exception {
+        Semaphore permits = new Semaphore(0);
+        StateMachine gated =
+                new Slow(new Ledger(), new CountDownLatch(0)) {
+                    @Override
+                    public Object apply(long index, byte[] command) {
+                        permits.acquireUninterruptibly();
+                        return super.apply(index, command);
+                    }
+                };
+        try (NodeStore store = NodeStore.open(tmp);
+                JraftConsensus consensus =
+                        SoleVoter.start(
+                                store, TestServer.config(tmp, TestServer.SNAPSHOT_BYTES), gated)) {
+            await().atMost(30, SECONDS).until(consensus::isReadyLeader);
+            byte[] large = Ledger.command(0, 200_000);
+            List<CompletableFuture<Object>> accepted =
+                    proposeAll(consensus, Ledger.command(0, 0), EngineOptions.QUEUE);
+            accepted.addAll(proposeAll(consensus, large, 400));
+            permits.release(accepted.size());
+            accepted.forEach(CompletableFuture::join);
+
+            int acceptedAfterOverload = proposeAll(consensus, large, 400).size();
+            permits.release(acceptedAfterOverload);
+
+            assertThat(acceptedAfterOverload).isEqualTo((32 << 20) / large.length);
+        }
+    }
+
+    /** Proposes a command repeatedly and returns the proposals that were not rejected. */
+    private static List<CompletableFuture<Object>> proposeAll(
+            JraftConsensus consensus, byte[] command, int count) {
+        List<CompletableFuture<Object>> proposals = new ArrayList<>();
+        for (int i = 0; i < count; i++) {
+            proposals.add(consensus.propose(command));
+        }
+        proposals.removeIf(CompletableFuture::isCompletedExceptionally);
+        return proposals;
     }
 
     @Test
