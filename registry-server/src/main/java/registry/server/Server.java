@@ -1,5 +1,6 @@
 package registry.server;
 
+import registry.server.rpc.Freshness;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -301,6 +302,11 @@ public final class Server implements ServerClient, AutoCloseable {
                 .map(Consensus.Peer::address)
                 .filter(address -> !address.isEmpty())
                 .toList();
+    }
+
+    @Override
+    public Freshness freshness() {
+        return Freshness.of(consensus.lastContactMillis());
     }
 
     public Consensus consensus() {

@@ -1,5 +1,6 @@
 package registry.agent.rpc;
 
+import registry.server.rpc.Freshness;
 import java.net.InetSocketAddress;
 import java.util.Collection;
 import java.util.HashMap;
@@ -63,7 +64,7 @@ public class RpcClient extends Router {
     private final String to;
     private final Map<String, Candidate> known = new ConcurrentSkipListMap<>();
 
-    /** The server that answered last while no leader was known; used for as long as it answers. */
+    /** The server for stale reads, and for other requests while the leader is unavailable. */
     private volatile String current = "";
 
     /** Which server is asked next while no call runs. */
@@ -90,6 +91,14 @@ public class RpcClient extends Router {
 
         boolean answers() {
             return !silent && remote.isConnected();
+        }
+
+        boolean isCurrent() {
+            return status.freshness() == Freshness.CURRENT;
+        }
+
+        boolean isFresherThan(Candidate other) {
+            return status.freshness().compareTo(other.status.freshness()) < 0;
         }
 
         /** A busy machine only adds to a round trip, so a longer one counts little by little. */
@@ -155,7 +164,7 @@ public class RpcClient extends Router {
         boolean all = !quiet && pendingCalls() > 0 || leader().isEmpty();
         int next = turn++ % Math.max(1, known.size());
         for (Candidate server : known.values()) {
-            boolean isNext = next-- == 0;
+            boolean isNext = next-- == 0 || (!quiet && server.address.equals(current));
             if (isNext || all || !server.answers() || server.remote.isAsked()) {
                 probe(server);
             }
@@ -217,6 +226,7 @@ public class RpcClient extends Router {
                     server.pause = 0;
                     boolean isNews = !status.leader().equals(server.status.leader());
                     server.status = status;
+                    abandonIfLagging(server);
                     if (isNews) {
                         checkSoon();
                     }
@@ -285,19 +295,30 @@ public class RpcClient extends Router {
         if (leading != null && isGood(leading, failed)) {
             return leading.remote;
         }
+        // Keep the current server unless another is fresher, so that indexes do not go back.
         Candidate stays = known.get(current);
-        if (stays != null && isGood(stays, failed)) {
-            return stays.remote;
-        }
+        Candidate best = stays != null && isGood(stays, failed) ? stays : null;
         Candidate last = null;
         for (Candidate server : known.values()) {
-            if (isGood(server, failed)) {
-                current = server.address;
-                return server.remote;
+            if (isGood(server, failed) && (best == null || server.isFresherThan(best))) {
+                best = server;
             }
             last = server.remote.isConnected() ? server : last;
         }
+        if (best != null) {
+            current = best.address;
+            return best.remote;
+        }
         return last == null ? null : last.remote;
+    }
+
+    /** Moves the pending requests of a lagging server, including blocking queries, to another. */
+    private void abandonIfLagging(Candidate server) {
+        boolean hasCurrentServer =
+                known.values().stream().anyMatch(other -> other.answers() && other.isCurrent());
+        if (!server.isCurrent() && hasCurrentServer) {
+            server.remote.abandon();
+        }
     }
 
     private static boolean isGood(Candidate server, @Nullable RpcTarget failed) {

@@ -1,5 +1,7 @@
 package registry.agent.rpc;
 
+import registry.server.rpc.Consistency;
+import registry.server.rpc.Freshness;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -106,9 +108,15 @@ class RpcClientTest {
         volatile String leader = "";
         final List<RequestId> ids = new CopyOnWriteArrayList<>();
         volatile boolean dies;
+        volatile Freshness freshness;
         volatile Content content;
 
         Holder(String name) throws IOException {
+            this(name, Freshness.CURRENT);
+        }
+
+        Holder(String name, Freshness freshness) throws IOException {
+            this.freshness = freshness;
             this.name = name;
             InetSocketAddress at = hub.listen(new InetSocketAddress("127.0.0.1", 0));
             this.port = at.getPort();
@@ -147,6 +155,11 @@ class RpcClientTest {
         @Override
         public List<String> peers() {
             return List.of(address, "127.0.0.1:1");
+        }
+
+        @Override
+        public Freshness freshness() {
+            return freshness;
         }
 
         @Override
@@ -243,6 +256,41 @@ class RpcClientTest {
         assertThat(Duration.ofNanos(System.nanoTime() - killed)).isLessThan(Duration.ofSeconds(5));
         s2.held.answer(s2.reply(6));
         assertThat(from(answer)).isEqualTo("s2");
+    }
+
+    @Test
+    void movesStaleReadsFromLaggingServerToCurrentServer() throws Exception {
+        var s1 = new Holder("s1");
+        s1.leader = s1.address;
+        RpcClient client = client();
+        await().until(() -> client.peers().contains(s1.address));
+        Future<Answer> blocked = HeldReads.begin(client, held(5).with(Consistency.STALE));
+        await().until(() -> s1.held.size() == 1);
+        var s2 = new Holder("s2");
+        s2.leader = s2.address;
+
+        s1.freshness = Freshness.LAGGING;
+
+        await().atMost(Duration.ofSeconds(30)).until(() -> s2.held.size() == 1);
+        s2.held.answer(s2.reply(6));
+        assertThat(from(blocked)).isEqualTo("s2");
+        assertThat(from(HeldReads.begin(client, held(0).with(Consistency.STALE)))).isEqualTo("s2");
+    }
+
+    @Test
+    void keepsStaleReadsOnLaggingServerWhenNoServerIsCurrent() throws Exception {
+        var s1 = new Holder("s1", Freshness.LAGGING);
+        RpcClient client = client();
+        await().until(() -> client.peers().contains(s1.address));
+        Future<Answer> blocked = HeldReads.begin(client, held(5).with(Consistency.STALE));
+        await().until(() -> s1.held.size() == 1);
+        var s2 = new Holder("s2", Freshness.LAGGING);
+        s2.leader = s2.address;
+        await().until(() -> client.leader().equals(s2.address));
+
+        s1.held.answer(s1.reply(6));
+
+        assertThat(from(blocked)).isEqualTo("s1");
     }
 
     /** Frames end at 32 MB. */

@@ -236,14 +236,17 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
      *
      * @param leader its RPC address, empty while there is none
      * @param peers those of the voters
+     * @param freshness the freshness of that server's state
      * @param datacenters the others that can be asked through this server, the nearest first
      * @param self that server, for those of other datacenters
      */
     public record Status(
             String leader,
             List<String> peers,
+            Freshness freshness,
             @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> datacenters,
             @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Member self) {
-        public static final Status NONE = new Status("", List.of(), List.of(), null);
+        public static final Status NONE =
+                new Status("", List.of(), Freshness.LAGGING, List.of(), null);
     }
 }

@@ -159,6 +159,7 @@ public final class RpcService implements PeerConnection.Handler {
                                         new RemoteServer.Status(
                                                 local.leader(),
                                                 local.peers(),
+                                                local.freshness(),
                                                 datacenters.names(),
                                                 self.get())));
                 case RpcCodec.ASK -> ask(request, RpcCodec.Ask.of(request.body()));

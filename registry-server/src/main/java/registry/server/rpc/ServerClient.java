@@ -40,6 +40,11 @@ public interface ServerClient {
         default List<String> datacenters() {
             return serverClient().datacenters();
         }
+
+        @Override
+        default Freshness freshness() {
+            return serverClient().freshness();
+        }
     }
 
     /**
@@ -97,6 +102,11 @@ public interface ServerClient {
     /** The RPC addresses of all voters as {@code ip:port}, as far as they are known. */
     default List<String> peers() {
         return List.of();
+    }
+
+    /** Returns the freshness of the state in this process. Meaningful only on a server. */
+    default Freshness freshness() {
+        return Freshness.CURRENT;
     }
 
     /** The servers of another datacenter. All is refused while none of that name is known. */
