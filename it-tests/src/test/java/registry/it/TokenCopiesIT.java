@@ -82,7 +82,7 @@ final class TokenCopiesIT {
                     .isEqualTo(200);
 
             assertThat(here.log())
-                    .contains("primary_datacenter without verify_server_hostname: whoever has");
+                    .contains("primary_datacenter is set without verify_server_hostname");
 
             primary.kill();
             await().atMost(PATIENCE).until(() -> status(here).contains("LastErrorMessage"));

@@ -3,7 +3,6 @@ package registry.agent;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.InstantSource;
@@ -14,7 +13,6 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.slf4j.event.Level;
 import registry.agent.check.SystemTimers;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.ConfigException;
@@ -51,7 +49,6 @@ import registry.api.os.DurableFiles;
 import registry.api.os.NonBlockingOutput;
 import registry.api.systemd.Notifier;
 import registry.server.Server;
-import registry.server.acl.DefaultPolicy;
 import registry.server.leader.Members;
 import registry.server.rpc.ServerClient;
 import registry.server.snapshot.SnapshotEndpoint;
@@ -184,7 +181,7 @@ public final class Agent implements AgentControl, AutoCloseable {
     /** Answers other nodes first, then lets this node's services and checks begin. */
     private void start() throws IOException {
         cluster.start();
-        warnOfOpenPorts();
+        SecurityReport.log(config, data.keyring);
         data.takeOver.complete(config, data.localStore, cluster.server);
         http.start();
         certificates.announce(cluster.members);
@@ -300,51 +297,6 @@ public final class Agent implements AgentControl, AutoCloseable {
         }
         if (snapshots != null) {
             snapshots.read(sink);
-        }
-    }
-
-    private void warnOfOpenPorts() {
-        boolean controlled = config.acl().server().enabled();
-        if (controlled && config.node().server() && !data.keyring.isStrict()) {
-            log.warn(
-                    "gossip is not encrypted, so other agents need a token for their own nodes: set"
-                            + " encrypt, or acl.tokens.agent on each");
-        }
-        TransportTls.Config tls = config.rpcTls();
-        int port = config.ports().server();
-        boolean isDenied =
-                controlled && config.acl().server().defaultPolicy() == DefaultPolicy.DENY;
-        if (tls.allowAgents() && !isDenied) {
-            log.warn(
-                    "auto_encrypt.allow_tls without acl.enabled and acl.default_policy \"deny\":"
-                            + " whoever reaches port {} can read and write everything",
-                    port);
-        }
-        if (!config.wan().primary().isEmpty() && tls.serverName().isEmpty()) {
-            log.warn(
-                    "primary_datacenter without verify_server_hostname: whoever has a certificate or"
-                            + " the key, and answers at an address of retry_join_wan, gets"
-                            + " acl.tokens.replication, and with it all rights");
-        }
-        if (tls.verifyIncoming() || tls.verifyOutgoing() && !config.node().server()) {
-            return;
-        }
-        if (data.keyring.isStrict()) {
-            log.atLevel(controlled ? Level.WARN : Level.INFO)
-                    .log(
-                            "encrypt keeps strangers out; but whoever is root on a machine with its key"
-                                    + " can join the servers, and read and write everything, unless port"
-                                    + " {} has certificates (verify_incoming)",
-                            port);
-        } else if (!InetAddress.ofLiteral(config.addresses().bind()).isLoopbackAddress()) {
-            log.warn(
-                    "{}: whoever reaches port {} or {} can join the servers, and read and write"
-                            + " everything: \"registry keygen\" makes a key for encrypt",
-                    data.keyring.isOn()
-                            ? "encrypt_verify_incoming or encrypt_verify_outgoing is false"
-                            : "no encrypt and no verify_incoming",
-                    port,
-                    config.ports().serfLan());
         }
     }
 

@@ -33,6 +33,7 @@ import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.server.dedup.CurrentWrite;
 import registry.server.dedup.RequestId;
+import registry.server.encryption.Admission.Role;
 import registry.server.leader.Members;
 import registry.server.rpc.Answer;
 import registry.server.rpc.Content;
@@ -43,7 +44,6 @@ import registry.server.rpc.ServerClient;
 import registry.server.rpc.ServerRequest;
 import registry.server.rpc.ServerRpc;
 import registry.server.transport.PeerConnection;
-import registry.server.transport.Proof;
 import registry.server.transport.Protocol;
 import registry.server.transport.Transport;
 
@@ -389,7 +389,7 @@ class RpcClientTest {
                         1 << 20,
                         1 << 20,
                         Thread.ofVirtual().factory(),
-                        Proof.NONE));
+                        Role.CLIENT));
         int port = transport.listen(new InetSocketAddress("127.0.0.1", 0)).getPort();
         gossip.put(name, port, Members.State.ALIVE);
         return "127.0.0.1:" + port;

@@ -62,7 +62,9 @@ public final class DatagramCipher {
     public byte @Nullable [] open(byte[] datagram, int length) {
         ByteBuffer in = ByteBuffer.wrap(datagram, 0, length);
         if (length < HEADER || in.getInt(0) != MAGIC) {
-            return ring.admitsPlain() ? Arrays.copyOf(datagram, length) : null;
+            return Admission.of(ring).admitsToGossip(false)
+                    ? Arrays.copyOf(datagram, length)
+                    : null;
         }
         byte[] sender = Arrays.copyOfRange(datagram, 4, 20);
         GossipKey key = ring.find(in.getLong(20));

@@ -10,6 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
+import java.util.Arrays;
 import java.util.List;
 import javax.crypto.Mac;
 import javax.crypto.SecretKey;
@@ -17,15 +18,21 @@ import org.jspecify.annotations.Nullable;
 import registry.api.os.Bytes;
 
 /**
- * The handshake of a connection between agents. The client names keys and sends a nonce, the server
- * answers with the first of them that it has and its own nonce, and each proves that it has the key
- * by a MAC over both nonces. The messages that follow are encrypted with keys derived from the key
- * and both nonces, one for each direction, so that nothing recorded can be replayed on another
- * connection.
+ * The handshake in which two agents prove to each other that they have a gossip key.
+ *
+ * <ol>
+ *   <li>The client sends a nonce and the IDs of the keys that it offers.
+ *   <li>The server selects the first offered key that it has, and sends its own nonce and a MAC.
+ *   <li>The client verifies the MAC and sends its own.
+ * </ol>
+ *
+ * <p>Both MACs and the session keys cover the {@link Context}, both nonces and the offered key IDs.
+ * A handshake therefore cannot be replayed, relayed to the other port, or moved to another TLS
+ * session.
  *
  * <pre>
  * client   "RGS1", nonce (32), number of keys (1), their IDs (8 each)
- * server   1, place of the key (1), nonce (32), MAC (32)    or one byte with the reason of the refusal
+ * server   1, index of the key (1), nonce (32), MAC (32)    or one byte with the reason for rejection
  * client   MAC (32)
  * </pre>
  */
@@ -53,22 +60,54 @@ public final class Handshake {
      */
     public record Session(InputStream in, OutputStream out, @Nullable GossipKey key) {}
 
+    /**
+     * The connection that a handshake is valid for.
+     *
+     * @param channelBinding the exported keying material of the surrounding TLS session (RFC 9266),
+     *     or an empty array without TLS
+     */
+    public record Context(Admission.Port port, byte[] channelBinding) {
+        public static final Context GOSSIP = new Context(Admission.Port.GOSSIP, Bytes.NONE);
+        public static final Context RPC = new Context(Admission.Port.RPC, Bytes.NONE);
+
+        private byte[] salt(byte[] clientNonce, byte[] serverNonce, long[] offeredKeys) {
+            return Bytes.of(
+                    clientNonce,
+                    serverNonce,
+                    port.name(),
+                    (byte) offeredKeys.length,
+                    bytes(offeredKeys),
+                    channelBinding);
+        }
+    }
+
+    /** Thrown when the two ends have no key in common. The connection is still usable. */
+    public static final class NoCommonKeyException extends RefusedException {
+        private static final long serialVersionUID = 1L;
+
+        NoCommonKeyException(String reason) {
+            super(reason);
+        }
+    }
+
     private Handshake() {}
 
     /**
-     * The client's side. Blocks.
+     * Runs the client's side of the handshake. Blocks.
      *
-     * @param keys of which the server takes the first that it has
-     * @throws RefusedException with the server's reason
+     * @param keys the keys to offer, in order of preference
+     * @throws RefusedException if the server has none of the keys or cannot prove that it has one
      */
-    public static Session dial(List<GossipKey> keys, InputStream rawIn, OutputStream rawOut)
+    public static Session dial(
+            Context context, List<GossipKey> keys, InputStream rawIn, OutputStream rawOut)
             throws IOException {
         byte[] mine = nonce();
-        greet(rawOut, keys, mine);
+        long[] ids = keys.stream().mapToLong(GossipKey::id).toArray();
+        greet(rawOut, ids, mine);
         var in = new DataInputStream(rawIn);
         Reply reply = reply(in);
         if (reply != Reply.ACCEPTED) {
-            throw new RefusedException(
+            throw new NoCommonKeyException(
                     reply == Reply.UNKNOWN_KEY
                             ? "No installed keys could decrypt the message: \"registry keyring -install=KEY\" on both sides installs a common one"
                             : "the agent there has no key, and this node has one (encrypt)");
@@ -79,10 +118,11 @@ public final class Handshake {
         }
         GossipKey key = keys.get(place);
         byte[] theirs = bytes(in, NONCE_BYTES);
-        byte[] salt = Bytes.of(mine, theirs);
+        byte[] salt = context.salt(mine, theirs, ids);
         if (!MessageDigest.isEqual(
                 bytes(in, MAC_BYTES), mac(key.derive("answer proof", salt), salt))) {
-            throw new RefusedException("the agent there does not have the key that it names");
+            throw new RefusedException(
+                    "the peer did not prove that it has the gossip key; check that the address has the right port number");
         }
         rawOut.write(mac(key.derive("dial proof", salt), salt));
         rawOut.flush();
@@ -91,7 +131,7 @@ public final class Handshake {
 
     /** The client's side of a node that sends plain text: asks whether that is accepted. Blocks. */
     public static void ask(InputStream rawIn, OutputStream rawOut) throws IOException {
-        greet(rawOut, List.of(), nonce());
+        greet(rawOut, new long[0], nonce());
         switch (reply(new DataInputStream(rawIn))) {
             case PLAIN_IS_FINE -> {}
             case ONLY_SEALED ->
@@ -102,12 +142,13 @@ public final class Handshake {
     }
 
     /**
-     * The server's side, after {@link #MAGIC} has been read. Blocks. Null when the client only
-     * probes.
+     * Runs the server's side of the handshake, after {@link #MAGIC} has been read. Blocks.
      *
-     * @throws RefusedException with the reason, when the client is not accepted
+     * @return the session, or null if the client only probes the port
+     * @throws RefusedException if the client does not prove that it has an installed key
      */
-    public static @Nullable Session answer(Keyring ring, InputStream rawIn, OutputStream rawOut)
+    public static @Nullable Session answer(
+            Context context, Keyring ring, InputStream rawIn, OutputStream rawOut)
             throws IOException {
         var in = new DataInputStream(rawIn);
         byte[] theirs = bytes(in, NONCE_BYTES);
@@ -116,12 +157,16 @@ public final class Handshake {
             ids[n] = in.readLong();
         }
         if (ids.length == 0) {
-            send(rawOut, ring.admitsPlain() ? Reply.PLAIN_IS_FINE : Reply.ONLY_SEALED);
+            send(
+                    rawOut,
+                    Admission.of(ring).admitsToGossip(false)
+                            ? Reply.PLAIN_IS_FINE
+                            : Reply.ONLY_SEALED);
             return null;
         }
         if (!ring.isOn()) {
             send(rawOut, Reply.NO_KEYS_HERE);
-            throw new RefusedException("it has a key (encrypt), and this node has none");
+            throw new NoCommonKeyException("it has a key (encrypt), and this node has none");
         }
         int place = 0;
         while (place < ids.length - 1 && ring.find(ids[place]) == null) {
@@ -130,12 +175,12 @@ public final class Handshake {
         GossipKey key = ring.find(ids[place]);
         if (key == null) {
             send(rawOut, Reply.UNKNOWN_KEY);
-            throw new RefusedException(
+            throw new NoCommonKeyException(
                     "its key %s is not in the keyring of this node"
                             .formatted(GossipKey.name(ids[place])));
         }
         byte[] mine = nonce();
-        byte[] salt = Bytes.of(theirs, mine);
+        byte[] salt = context.salt(theirs, mine, ids);
         rawOut.write(
                 Bytes.of(
                         (byte) Reply.ACCEPTED.ordinal(),
@@ -170,10 +215,12 @@ public final class Handshake {
                 key);
     }
 
-    private static void greet(OutputStream out, List<GossipKey> keys, byte[] nonce)
-            throws IOException {
-        byte[] ids = Bytes.of(keys.stream().map(GossipKey::id).toArray());
-        out.write(Bytes.of(MAGIC, nonce, (byte) keys.size(), ids));
+    private static byte[] bytes(long[] keyIds) {
+        return Bytes.of(Arrays.stream(keyIds).boxed().toArray());
+    }
+
+    private static void greet(OutputStream out, long[] keyIds, byte[] nonce) throws IOException {
+        out.write(Bytes.of(MAGIC, nonce, (byte) keyIds.length, bytes(keyIds)));
         out.flush();
     }
 

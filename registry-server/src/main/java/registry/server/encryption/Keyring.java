@@ -115,8 +115,14 @@ public final class Keyring {
         return isOn() && config.verifyIncoming() && config.verifyOutgoing();
     }
 
-    public boolean admitsPlain() {
-        return !isOn() || !config.verifyIncoming();
+    /** Returns whether incoming peers must prove that they have a key. */
+    boolean isRequired() {
+        return isOn() && config.verifyIncoming();
+    }
+
+    /** Returns whether the key is currently installed. */
+    public boolean contains(GossipKey key) {
+        return keys.contains(key);
     }
 
     public boolean speaksPlain() {

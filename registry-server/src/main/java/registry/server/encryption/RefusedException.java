@@ -3,7 +3,7 @@ package registry.server.encryption;
 import java.io.IOException;
 
 /** The other end of a connection does not let this node in, or is not let in. */
-public final class RefusedException extends IOException {
+public class RefusedException extends IOException {
     private static final long serialVersionUID = 1L;
 
     public RefusedException(String why) {

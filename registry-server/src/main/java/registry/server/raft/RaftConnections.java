@@ -39,9 +39,9 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import registry.api.os.Bytes;
+import registry.server.encryption.Admission.Role;
 import registry.server.transport.PeerConnection;
 import registry.server.transport.PeerDialer;
-import registry.server.transport.Proof;
 import registry.server.transport.Protocol;
 import registry.server.transport.Transport;
 
@@ -125,7 +125,7 @@ final class RaftConnections implements AutoCloseable {
                 MAX_FRAME_BYTES,
                 MAX_QUEUE_BYTES,
                 Thread.ofPlatform().daemon().name("raft-link-", 0).factory(),
-                Proof.SERVER);
+                Role.SERVER);
     }
 
     /** The engine hears of connections, and answers requests, only while its node runs. */

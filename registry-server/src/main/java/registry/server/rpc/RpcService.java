@@ -16,8 +16,8 @@ import registry.api.ApiException;
 import registry.api.Member;
 import registry.api.os.ClientLimit;
 import registry.server.dedup.CurrentWrite;
+import registry.server.encryption.Admission.Role;
 import registry.server.transport.PeerConnection;
-import registry.server.transport.Proof;
 import registry.server.transport.Protocol;
 
 /**
@@ -120,7 +120,7 @@ public final class RpcService implements PeerConnection.Handler {
                 MAX_FRAME_BYTES,
                 MAX_QUEUE_BYTES,
                 Thread.ofVirtual().name("rpc-connection-", 0).factory(),
-                id == SERVICE ? Proof.NONE : Proof.MEMBER);
+                id == SERVICE ? Role.CLIENT : Role.FEDERATED);
     }
 
     @Override

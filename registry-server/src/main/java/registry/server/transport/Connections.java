@@ -20,7 +20,9 @@ import org.slf4j.LoggerFactory;
 import registry.api.os.LogLimit;
 import registry.api.os.LruMap;
 import registry.api.os.OpenFiles;
+import registry.server.encryption.Admission.Role;
 import registry.server.encryption.GossipKey;
+import registry.server.encryption.Keyring;
 import registry.server.encryption.RefusedException;
 
 /**
@@ -46,6 +48,7 @@ final class Connections implements AutoCloseable {
     private static final long PAUSED_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final Supplier<String> cluster;
+    private final Keyring keys;
     private final Set<PeerConnection> open = ConcurrentHashMap.newKeySet();
 
     /** Incoming connections of protocols that allow one for each peer, by the peer's ID. */
@@ -67,8 +70,10 @@ final class Connections implements AutoCloseable {
     /**
      * @param cluster ID of this node's cluster, empty while there is none; read for each handshake
      */
-    Connections(Supplier<String> cluster) {
+    Connections(Supplier<String> cluster, Keyring keys) {
         this.cluster = cluster;
+        this.keys = keys;
+        keys.onRemoval(_ -> open.forEach(this::closeIfRevoked));
         this.timer = Thread.ofPlatform().daemon().name("transport-timer").start(this::tickLoop);
     }
 
@@ -111,17 +116,13 @@ final class Connections implements AutoCloseable {
     /**
      * Starts a connection whose handshake is complete.
      *
-     * @param proof of an incoming peer; null for one that was dialled
+     * @param role the role of an incoming peer, or null for an outgoing connection
      * @param ended called once, before the protocol's handler is
      * @throws SocketTimeoutException when the handshake took too long
      */
     PeerConnection start(
-            String peer,
-            Protocol protocol,
-            PeerStream stream,
-            @Nullable Proof proof,
-            Runnable ended)
-            throws SocketTimeoutException {
+            String peer, Protocol protocol, PeerStream stream, @Nullable Role role, Runnable ended)
+            throws IOException {
         if (handshakes.remove(stream.socket()) == null) {
             throw new SocketTimeoutException("handshake");
         }
@@ -131,16 +132,16 @@ final class Connections implements AutoCloseable {
                         peer,
                         protocol,
                         stream,
-                        proof == Proof.SERVER,
+                        role == Role.SERVER,
                         () -> {
                             open.remove(self[0]);
                             onePerPeer.remove(peer, self[0]);
                             ended.run();
                         },
-                        proof == null ? PING_NANOS : DIALLED_PING_NANOS);
+                        role == null ? PING_NANOS : DIALLED_PING_NANOS);
         self[0] = connection;
         refusals.remove(stream.socket().getInetAddress());
-        if (proof != null && protocol.isOfServers()) {
+        if (role != null && protocol.isOfServers()) {
             // The handler learns of the old one's end before the first frame of the new one.
             PeerConnection old = onePerPeer.put(peer, connection);
             if (old != null) {
@@ -148,6 +149,13 @@ final class Connections implements AutoCloseable {
             }
         }
         open.add(connection);
+        // The key may have been removed during the handshake. The check follows the registration,
+        // so that a concurrent removal cannot be missed.
+        if (isRevoked(connection)) {
+            open.remove(connection);
+            onePerPeer.remove(peer, connection);
+            throw new RefusedException("the gossip key was removed during the handshake");
+        }
         connection.start();
         if (closed) {
             connection.close(new IOException("stopped"));
@@ -155,10 +163,15 @@ final class Connections implements AutoCloseable {
         return connection;
     }
 
-    void endAllOf(GossipKey key) {
-        open.stream()
-                .filter(connection -> key.equals(connection.key()))
-                .forEach(connection -> connection.close(new IOException("its key was removed")));
+    private boolean isRevoked(PeerConnection connection) {
+        GossipKey key = connection.key();
+        return key != null && !keys.contains(key);
+    }
+
+    private void closeIfRevoked(PeerConnection connection) {
+        if (isRevoked(connection)) {
+            connection.close(new IOException("the gossip key was removed"));
+        }
     }
 
     void discard(Socket socket) {

@@ -237,7 +237,7 @@ public final class PeerConnection {
         protocol.threads().newThread(this::readLoop).start();
     }
 
-    /** That encrypts it; null for TLS and plain text. */
+    /** Returns the gossip key that authenticated this connection, or null. */
     @Nullable GossipKey key() {
         return key;
     }

@@ -7,6 +7,7 @@ import java.net.InetSocketAddress;
 import java.net.ProtocolException;
 import java.net.Socket;
 import java.net.SocketException;
+import java.util.Objects;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
@@ -117,14 +118,12 @@ public final class PeerDialer implements AutoCloseable {
     }
 
     /**
-     * The first answer of the other end. With TLS 1.3 it looks at this agent's certificate only
-     * now. Whoever looks for one node may meet another, which says nothing either.
+     * Reads the peer's handshake. A peer that rejects this agent closes the connection without a
+     * response, and so does a node other than the expected one.
      */
     private PeerHandshake answer(PeerStream stream, Socket socket) throws IOException {
         try {
             return stream.readHandshake();
-        } catch (SSLException e) {
-            throw tls == null ? e : tls.refusal(e);
         } catch (EOFException | SocketException e) {
             boolean isUnknown = stream.tls() != null && tls != null && !tls.hasCertificate();
             if ((to.isEmpty() || isUnknown) && !socket.isClosed()) {
@@ -132,8 +131,7 @@ public final class PeerDialer implements AutoCloseable {
                         stream.tls() == null
                                 ? "the other end closes it; if it has encrypt, set the same key;"
                                         + " if it has verify_incoming, set ca_file and verify_outgoing"
-                                : "the other end closes it after the TLS handshake, its log says"
-                                        + " why"
+                                : "the peer closed the connection after the TLS handshake; see its log, and check that both have the same encrypt key"
                                         + (isUnknown
                                                 ? "; servers need cert_file and key_file"
                                                 : ""));
@@ -164,6 +162,12 @@ public final class PeerDialer implements AutoCloseable {
                     connections.start(theirs.from(), protocol, stream, null, this::wake);
             started = true;
             return connection;
+        } catch (SSLException e) {
+            // With TLS 1.3, the peer's rejection of this agent's certificate arrives on the first
+            // read.
+            RefusedException rejection = Objects.requireNonNull(tls).refusal(e);
+            connections.warn("no connection", rejection, socket);
+            throw rejection;
         } catch (RefusedException e) {
             connections.warn("no connection", e, socket);
             throw e;

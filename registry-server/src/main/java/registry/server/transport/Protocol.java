@@ -1,6 +1,7 @@
 package registry.server.transport;
 
 import java.util.concurrent.ThreadFactory;
+import registry.server.encryption.Admission.Role;
 
 /**
  * A protocol on a connection, and its limits.
@@ -13,7 +14,7 @@ import java.util.concurrent.ThreadFactory;
  *     being handled
  * @param threads makes the threads that read and write: platform threads for Raft, virtual ones for
  *     agents, which are many
- * @param needs what an incoming peer has to prove
+ * @param needs the lowest role that an incoming peer must have
  */
 public record Protocol(
         byte id,
@@ -22,12 +23,12 @@ public record Protocol(
         int maxFrameBytes,
         int maxQueueBytes,
         ThreadFactory threads,
-        Proof needs) {
+        Role needs) {
     /**
      * Whether only servers speak it: a new connection ends the peer's earlier one, and each is
      * tested all the time, also once the other end was heard after the last request.
      */
     boolean isOfServers() {
-        return needs == Proof.SERVER;
+        return needs == Role.SERVER;
     }
 }

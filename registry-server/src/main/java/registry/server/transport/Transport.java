@@ -12,6 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
+import javax.net.ssl.SSLSocket;
 import org.apache.commons.io.IOUtils;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -19,6 +20,8 @@ import org.slf4j.LoggerFactory;
 import registry.api.net.IpText;
 import registry.api.os.ConnectionLimit;
 import registry.api.os.ListenException;
+import registry.server.encryption.Admission;
+import registry.server.encryption.Admission.Role;
 import registry.server.encryption.Keyring;
 import registry.server.encryption.RefusedException;
 
@@ -54,12 +57,11 @@ public final class Transport implements AutoCloseable {
      * @param keys for connections without TLS
      */
     public Transport(Supplier<String> cluster, @Nullable TransportTls tls, Keyring keys) {
-        this.connections = new Connections(cluster);
+        this.connections = new Connections(cluster, keys);
         this.incoming =
                 new ConnectionLimit<>(Connections.MAX, MAX_PER_CLIENT, connections::discard);
         this.tls = tls;
         this.keys = keys;
-        keys.onRemoval(connections::endAllOf);
     }
 
     public void serve(Protocol protocol) {
@@ -114,23 +116,23 @@ public final class Transport implements AutoCloseable {
         try {
             socket.setTcpNoDelay(true);
             PeerStream stream = PeerStream.accept(socket, tls, keys);
+            Role role = admit(stream);
             PeerHandshake theirs = stream.readHandshake();
             Protocol protocol = protocols.get(theirs.protocol());
             if (protocol == null || !connections.isForUs(theirs, protocol)) {
                 throw new ProtocolException("handshake of another cluster, or for another node");
             }
-            Proof proof = tls == null ? Proof.SERVER : tls.proof(stream.tls());
-            if (proof.compareTo(protocol.needs()) < 0) {
+            if (role.compareTo(protocol.needs()) < 0) {
                 throw new RefusedException(
-                        proof == Proof.NONE
-                                ? "without a certificate only agents of this datacenter are served"
-                                : "Raft is for servers, and this certificate is none");
+                        role == Role.CLIENT
+                                ? "the peer has no certificate, so it is admitted only as a client agent of this datacenter"
+                                : "Raft requires a server certificate, but the peer has a client certificate");
             }
             if (protocol.isOfServers()) {
                 connections.refuseCopy(theirs.from(), socket);
             }
             stream.write(connections.handshake(protocol, theirs.from()));
-            connections.start(theirs.from(), protocol, stream, proof, () -> leave(socket));
+            connections.start(theirs.from(), protocol, stream, role, () -> leave(socket));
             started = true;
         } catch (IOException | RuntimeException e) {
             LOG.debug(
@@ -146,6 +148,30 @@ public final class Transport implements AutoCloseable {
                 connections.discard(socket);
             }
         }
+    }
+
+    /**
+     * Returns the role of an incoming peer.
+     *
+     * @throws RefusedException if the peer is not admitted
+     */
+    private Role admit(PeerStream stream) throws IOException {
+        Admission admission = tls == null ? Admission.of(keys) : tls.admission(keys);
+        SSLSocket secured = stream.tls();
+        var credentials =
+                new Admission.Credentials(
+                        stream.key() != null,
+                        tls == null || secured == null
+                                ? Admission.Tls.NOT_USED
+                                : tls.classify(secured));
+        Role role = admission.decide(Admission.Port.RPC, credentials);
+        if (role == Role.NONE) {
+            throw new RefusedException(
+                    admission.verifyIncoming() && secured == null
+                            ? "the peer does not use TLS, but verify_incoming is set"
+                            : "the peer did not prove that it has the gossip key (encrypt)");
+        }
+        return role;
     }
 
     /**

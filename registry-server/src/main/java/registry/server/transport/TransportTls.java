@@ -12,7 +12,9 @@ import java.security.cert.CertificateNotYetValidException;
 import java.security.cert.CertificateParsingException;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import javax.net.ssl.SSLContext;
@@ -26,6 +28,8 @@ import org.slf4j.LoggerFactory;
 import registry.api.tls.CipherSuites;
 import registry.api.tls.TlsFile;
 import registry.api.tls.TlsFiles;
+import registry.server.encryption.Admission;
+import registry.server.encryption.Keyring;
 import registry.server.encryption.RefusedException;
 
 /**
@@ -76,6 +80,15 @@ public final class TransportTls {
             return ca != null || certificate != null || verifyIncoming || verifyOutgoing;
         }
 
+        /** Returns the admission policy of an agent with these TLS settings and this keyring. */
+        public Admission admission(Keyring keyring) {
+            return new Admission(
+                    Admission.of(keyring).keyRequired(),
+                    verifyIncoming,
+                    allowAgents,
+                    !serverName.isEmpty());
+        }
+
         private TlsFiles files() {
             return new TlsFiles(
                     TlsFile.of("ca_file", ca),
@@ -92,6 +105,8 @@ public final class TransportTls {
         serverName = config.serverName;
         loaded = new AtomicReference<>(config.files().load(TlsFiles.Trust.CA));
         suites = CipherSuites.enabled(context(), config.cipherSuites);
+        // Under the C1 compiler, ChaCha20 needs a third of AES-GCM's CPU for large messages.
+        Arrays.sort(suites, Comparator.comparing(suite -> !suite.contains("CHACHA20")));
         warn();
     }
 
@@ -139,8 +154,8 @@ public final class TransportTls {
         return loaded.get().context();
     }
 
-    boolean isIncomingVerified() {
-        return config.verifyIncoming;
+    Admission admission(Keyring keyring) {
+        return config.admission(keyring);
     }
 
     boolean isSpokenToOthers() {
@@ -247,24 +262,17 @@ public final class TransportTls {
         return socket;
     }
 
-    /**
-     * What an incoming peer has shown. Any certificate of the authority makes a server, unless
-     * servers have a name of their own, which a client's certificate must not have.
-     */
-    Proof proof(@Nullable SSLSocket peer) throws IOException {
-        if (!config.verifyIncoming) {
-            return Proof.SERVER;
-        }
-        X509Certificate shown = peer == null ? null : certificate(peer);
+    /** Classifies the certificate that an incoming peer presented, if any. */
+    Admission.Tls classify(SSLSocket peer) throws IOException {
+        X509Certificate shown = certificate(peer);
         if (shown == null) {
-            return Proof.NONE;
+            return Admission.Tls.NO_CERTIFICATE;
         }
         try {
             Collection<List<?>> names = shown.getSubjectAlternativeNames();
-            return config.serverName.isEmpty()
-                            || names != null && names.stream().anyMatch(this::isServers)
-                    ? Proof.SERVER
-                    : Proof.MEMBER;
+            return names != null && names.stream().anyMatch(this::isServers)
+                    ? Admission.Tls.SERVER_CERTIFICATE
+                    : Admission.Tls.CLIENT_CERTIFICATE;
         } catch (CertificateParsingException e) {
             throw new IOException("a certificate that can't be read", e);
         }

@@ -29,10 +29,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.server.config.ServerConfig;
+import registry.server.encryption.Admission.Role;
 import registry.server.storage.NodeStore;
 import registry.server.transport.PeerConnection;
 import registry.server.transport.PeerDialer;
-import registry.server.transport.Proof;
 import registry.server.transport.Protocol;
 import registry.server.transport.Transport;
 
@@ -83,7 +83,7 @@ class RaftConnectionsTest {
                 1 << 20,
                 1 << 20,
                 Thread.ofVirtual().factory(),
-                Proof.SERVER);
+                Role.SERVER);
     }
 
     /** The engine asks with its lock held: waiting for a connection would stop the server. */

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import java.io.BufferedOutputStream;
+import java.io.DataInputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -13,12 +15,17 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.net.SocketException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.Callable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import registry.api.os.Bytes;
+import registry.server.encryption.Admission.Role;
+import registry.server.encryption.Handshake;
 import registry.server.encryption.Keyring;
 
 /** Connections without TLS between agents that have a key. */
@@ -63,7 +70,7 @@ class TransportKeysTest {
                 2 << 20,
                 8 << 20,
                 Thread.ofVirtual().factory(),
-                Proof.SERVER);
+                Role.SERVER);
     }
 
     private InetSocketAddress serve(Keyring keys) throws IOException {
@@ -128,6 +135,61 @@ class TransportKeysTest {
         server.remove(ONE);
         await().until(() -> !old.isOpen());
         await().until(() -> peer.connection() != null);
+    }
+
+    @Test
+    void rejectsHandshakeThatFinishesAfterItsKeyWasRemoved() throws Exception {
+        Keyring server = ring(TWO, ONE);
+        InetSocketAddress at = serve(server);
+        assertThat(respondsAfterHandshake(at, Handshake.Context.RPC, () -> null)).isTrue();
+
+        Callable<Void> removeKey =
+                () -> {
+                    server.remove(ONE);
+                    return null;
+                };
+        assertThat(respondsAfterHandshake(at, Handshake.Context.RPC, removeKey)).isFalse();
+    }
+
+    @Test
+    void rejectsHandshakeMadeForTheGossipPort() throws Exception {
+        InetSocketAddress at = serve(ring(ONE));
+        assertThatThrownBy(() -> respondsAfterHandshake(at, Handshake.Context.GOSSIP, () -> null))
+                .hasMessageContaining("right port number");
+    }
+
+    /** Runs the key handshake, calling {@code beforeProof} before its last message is sent. */
+    private static boolean respondsAfterHandshake(
+            InetSocketAddress at, Handshake.Context context, Callable<Void> beforeProof)
+            throws Exception {
+        try (var socket = new Socket(at.getAddress(), at.getPort())) {
+            socket.setSoTimeout((int) SECONDS.toMillis(20));
+            var held =
+                    new BufferedOutputStream(socket.getOutputStream()) {
+                        private int flushes;
+
+                        @Override
+                        public void flush() throws IOException {
+                            if (++flushes != 2) {
+                                super.flush();
+                            }
+                        }
+                    };
+            Handshake.Session session =
+                    Handshake.dial(context, ring(ONE).all(), socket.getInputStream(), held);
+            beforeProof.call();
+            session.out().write(new PeerHandshake((byte) 7, "", "x", "").bytes());
+            session.out().flush();
+            try {
+                PeerHandshake.read(new DataInputStream(session.in()));
+                // The call is a request frame: length, kind, ID and type.
+                session.out().write(Bytes.of(10, (byte) 2, 1L, (byte) 1));
+                session.out().flush();
+                return session.in().read() >= 0;
+            } catch (EOFException | SocketException closed) {
+                return false;
+            }
+        }
     }
 
     @Test

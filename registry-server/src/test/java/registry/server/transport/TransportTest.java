@@ -32,6 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.api.ApiException;
+import registry.server.encryption.Admission.Role;
 
 @Execution(ExecutionMode.CONCURRENT)
 class TransportTest {
@@ -203,7 +204,7 @@ class TransportTest {
                         MAX_FRAME,
                         MAX_FRAME * 2,
                         Thread.ofVirtual().factory(),
-                        Proof.SERVER);
+                        Role.SERVER);
         Transport transport = hub("c1", one);
         InetSocketAddress at = transport.listen(new InetSocketAddress("127.0.0.1", 0));
         Protocol client = service("client", request -> {});
@@ -490,7 +491,7 @@ class TransportTest {
                 MAX_FRAME,
                 2 * MAX_FRAME,
                 Thread.ofVirtual().factory(),
-                Proof.SERVER);
+                Role.SERVER);
     }
 
     private static Protocol resting(String self) {
@@ -501,7 +502,7 @@ class TransportTest {
                 MAX_FRAME,
                 MAX_FRAME,
                 Thread.ofVirtual().factory(),
-                Proof.NONE);
+                Role.CLIENT);
     }
 
     private static PeerConnection link(PeerDialer peer) {
@@ -520,7 +521,7 @@ class TransportTest {
                         MAX_FRAME,
                         MAX_FRAME * 4,
                         Thread.ofPlatform().daemon().factory(),
-                        Proof.SERVER);
+                        Role.SERVER);
         server.serve(one);
         try (Socket first = greet("127.0.0.1")) {
             assertThat(isWelcome(first)).isTrue();

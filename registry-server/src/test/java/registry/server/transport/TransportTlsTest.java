@@ -23,6 +23,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import registry.server.encryption.Admission.Role;
+import registry.server.encryption.Keyring;
 
 /**
  * Links with certificates: EC and RSA, in all forms of key files, of the right authority or not.
@@ -30,6 +32,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Execution(ExecutionMode.CONCURRENT)
 class TransportTlsTest {
     private static final byte SERVICE = 7;
+    private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
+    private static final String OTHER_KEY = "i0P+gFTkLPg0h53eNYjydg==";
     private static final String NAME = "server.dc1.consul";
 
     private final List<AutoCloseable> opened = new ArrayList<>();
@@ -68,17 +72,22 @@ class TransportTlsTest {
 
     private InetSocketAddress serve(@Nullable TransportTls tls, boolean servers)
             throws IOException {
-        return serve(tls, servers ? Proof.SERVER : Proof.MEMBER);
+        return serve(tls, servers ? Role.SERVER : Role.FEDERATED);
     }
 
-    private InetSocketAddress serve(@Nullable TransportTls tls, Proof needs) throws IOException {
-        var transport = new Transport(() -> "", tls);
+    private InetSocketAddress serve(@Nullable TransportTls tls, Role needs) throws IOException {
+        return serve(tls, Keyring.off(), needs);
+    }
+
+    private InetSocketAddress serve(@Nullable TransportTls tls, Keyring keys, Role needs)
+            throws IOException {
+        var transport = new Transport(() -> "", tls, keys);
         transport.serve(service(needs));
         opened.add(transport);
         return transport.listen(new InetSocketAddress("127.0.0.1", 0));
     }
 
-    private Protocol service(Proof needs) {
+    private Protocol service(Role needs) {
         return new Protocol(
                 SERVICE,
                 "s",
@@ -93,10 +102,14 @@ class TransportTlsTest {
     }
 
     private PeerDialer dial(@Nullable TransportTls tls, InetSocketAddress to) {
-        var transport = new Transport(() -> "", tls);
+        return dial(tls, Keyring.off(), to);
+    }
+
+    private PeerDialer dial(@Nullable TransportTls tls, Keyring keys, InetSocketAddress to) {
+        var transport = new Transport(() -> "", tls, keys);
         opened.add(transport);
         dialling = transport;
-        return transport.dial("", service(Proof.NONE), () -> to, 100);
+        return transport.dial("", service(Role.CLIENT), () -> to, 100);
     }
 
     private static void works(PeerDialer peer) throws Exception {
@@ -133,6 +146,41 @@ class TransportTlsTest {
         InetSocketAddress at = serve(tls("server", true, true, NAME), false);
         works(dial(tls("client", true, true, NAME), at));
         works(dial(tls("server", true, true, NAME), at));
+    }
+
+    @Test
+    void certificateWithoutVerifyIncomingDoesNotReplaceTheKey() throws Exception {
+        InetSocketAddress at = serve(tls("server", false, false, ""), keyring(KEY), Role.FEDERATED);
+
+        isToldWhy(dial(tls("", false, true, ""), at), at, "same encrypt key");
+        isToldWhy(dial(tls("client", false, true, ""), at), at, "same encrypt key");
+        isToldWhy(
+                dial(tls("client", false, true, ""), keyring(OTHER_KEY), at),
+                at,
+                "same encrypt key");
+        works(dial(tls("", false, true, ""), keyring(KEY), at));
+        works(dial(null, keyring(KEY), at));
+    }
+
+    @Test
+    void verifiedCertificateAdmitsPeerWithAnotherKey() throws Exception {
+        InetSocketAddress at = serve(tls("server", true, true, NAME), keyring(KEY), Role.FEDERATED);
+
+        works(dial(tls("client", false, true, NAME), keyring(OTHER_KEY), at));
+        works(dial(tls("client", false, true, NAME), at));
+    }
+
+    @Test
+    void negotiatesChaCha20() throws Exception {
+        InetSocketAddress at = serve(tls("server", true, true, NAME), false);
+        try (var socket = new Socket(at.getAddress(), at.getPort())) {
+            assertThat(tls("client", false, true, NAME).dial(socket).getSession().getCipherSuite())
+                    .isEqualTo("TLS_CHACHA20_POLY1305_SHA256");
+        }
+    }
+
+    private static Keyring keyring(String key) throws IOException {
+        return Keyring.of(new Keyring.Config(key, true, true, false, false, List.of()), null);
     }
 
     @Test
@@ -234,9 +282,9 @@ class TransportTlsTest {
                                 NAME,
                                 false,
                                 List.of()));
-        InetSocketAddress agents = serve(server, Proof.NONE);
-        InetSocketAddress datacenters = serve(server, Proof.MEMBER);
-        InetSocketAddress servers = serve(server, Proof.SERVER);
+        InetSocketAddress agents = serve(server, Role.CLIENT);
+        InetSocketAddress datacenters = serve(server, Role.FEDERATED);
+        InetSocketAddress servers = serve(server, Role.SERVER);
         TransportTls nobody = tls("", false, true, NAME);
         isToldWhy(dial(nobody, datacenters), datacenters, "servers need cert_file and key_file");
         isToldWhy(dial(nobody, servers), servers, "servers need cert_file and key_file");

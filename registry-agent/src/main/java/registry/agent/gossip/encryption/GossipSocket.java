@@ -16,6 +16,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
+import registry.server.encryption.Admission;
 import registry.server.encryption.GossipKey;
 import registry.server.encryption.Handshake;
 import registry.server.encryption.Handshake.Session;
@@ -63,7 +64,10 @@ final class GossipSocket extends Socket {
                     ring.speaksPlain()
                             ? new Session(buffered(), super.getOutputStream(), null)
                             : Handshake.dial(
-                                    List.of(ring.primary()), buffered(), super.getOutputStream()));
+                                    Handshake.Context.GOSSIP,
+                                    List.of(ring.primary()),
+                                    buffered(),
+                                    super.getOutputStream()));
         } catch (IOException e) {
             sockets.logRefusal("not let in by gossip peer", getInetAddress(), e);
             end();
@@ -75,14 +79,20 @@ final class GossipSocket extends Socket {
         return new BufferedInputStream(super.getInputStream(), BUFFER);
     }
 
-    private void begin(Session begun) {
+    private void begin(Session begun) throws IOException {
         session = begun;
         Thread.startVirtualThread(() -> outgoing.sendTo(begun.out()));
-        if (begun.key() != null) {
-            sockets.encrypted.add(this);
-            if (isClosed()) {
-                sockets.encrypted.remove(this);
-            }
+        GossipKey key = begun.key();
+        if (key == null) {
+            return;
+        }
+        sockets.encrypted.add(this);
+        if (isClosed()) {
+            sockets.encrypted.remove(this);
+        }
+        // The check follows the registration, so that a concurrent removal cannot be missed.
+        if (!sockets.keyring().contains(key)) {
+            throw new RefusedException("the gossip key was removed during the handshake");
         }
     }
 
@@ -109,7 +119,7 @@ final class GossipSocket extends Socket {
             if (admitted == null || !hasGreeted(admitted.in())) {
                 throw new IOException("not a member, or only a probe");
             }
-            if (admitted.key() == null && !sockets.keyring().admitsPlain()) {
+            if (!Admission.of(sockets.keyring()).admitsToGossip(admitted.key() != null)) {
                 throw new RefusedException("it does not encrypt its gossip, and this node does");
             }
             begin(admitted);
@@ -126,7 +136,8 @@ final class GossipSocket extends Socket {
         InputStream in = buffered();
         in.mark(COOKIE.length);
         if (Arrays.equals(in.readNBytes(COOKIE.length), Handshake.MAGIC)) {
-            return Handshake.answer(sockets.keyring(), in, super.getOutputStream());
+            return Handshake.answer(
+                    Handshake.Context.GOSSIP, sockets.keyring(), in, super.getOutputStream());
         }
         in.reset();
         return new Session(in, super.getOutputStream(), null);

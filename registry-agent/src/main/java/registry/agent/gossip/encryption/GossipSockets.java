@@ -79,7 +79,10 @@ public final class GossipSockets extends DefaultSocketFactory {
                 Handshake.ask(socket.getInputStream(), socket.getOutputStream());
             } else {
                 Handshake.dial(
-                        List.of(ring.primary()), socket.getInputStream(), socket.getOutputStream());
+                        Handshake.Context.GOSSIP,
+                        List.of(ring.primary()),
+                        socket.getInputStream(),
+                        socket.getOutputStream());
             }
         }
     }

@@ -369,6 +369,28 @@ class GossipSocketsTest {
     }
 
     @Test
+    void rejectsHandshakeThatFinishesAfterItsKeyWasRemoved() throws Exception {
+        Keyring ring = ring(TWO);
+        ring.install(ONE);
+        var host = new Host(ring);
+        try (var socket = new Socket(LOOPBACK, host.at().getPort())) {
+            Handshake.Session session =
+                    Handshake.dial(
+                            Handshake.Context.GOSSIP,
+                            ring(ONE).all(),
+                            socket.getInputStream(),
+                            socket.getOutputStream());
+            // The host registers the connection only after the greeting.
+            ring.remove(ONE);
+            session.out().write(GREETING);
+            session.out().flush();
+
+            assertThat(end(socket)).isTrue();
+            assertThat(host.admitted).isEmpty();
+        }
+    }
+
+    @Test
     void randomBytesGetNoFurtherThanTheDoor() throws Exception {
         var host = new Host(ring(ONE));
         long seed = Long.getLong("registry.seed", 1);

@@ -1,0 +1,69 @@
+package registry.agent;
+
+import java.net.InetAddress;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.agent.config.AgentConfig;
+import registry.server.acl.DefaultPolicy;
+import registry.server.encryption.Admission;
+import registry.server.encryption.Admission.Port;
+import registry.server.encryption.Admission.Role;
+import registry.server.encryption.Keyring;
+
+/** Logs at startup how the RPC and gossip ports are protected, and warns about weak settings. */
+final class SecurityReport {
+    private static final Logger log = LoggerFactory.getLogger(SecurityReport.class);
+
+    private SecurityReport() {}
+
+    static void log(AgentConfig config, Keyring keyring) {
+        Admission admission = config.rpcTls().admission(keyring);
+        boolean aclEnabled = config.acl().server().enabled();
+        logPort(admission, Port.GOSSIP, config.addresses().serfLan(), config.ports().serfLan());
+        if (config.node().server()) {
+            logPort(admission, Port.RPC, config.addresses().bind(), config.ports().server());
+            warnAboutAcls(config, admission, aclEnabled);
+            if (aclEnabled && !keyring.isStrict()) {
+                log.warn(
+                        "gossip is not encrypted, so other agents need a token to register their nodes; set encrypt, or acl.tokens.agent on each agent");
+            }
+        }
+        if (!config.wan().primary().isEmpty() && !admission.verifyServerHostname()) {
+            log.warn(
+                    "primary_datacenter is set without verify_server_hostname, so any peer at a retry_join_wan address that has a certificate or the gossip key receives acl.tokens.replication");
+        }
+    }
+
+    private static void logPort(Admission admission, Port port, String bindAddress, int number) {
+        Role unauthenticated = admission.roleWithoutCertificate(port, false);
+        boolean isOpen = unauthenticated == (port == Port.RPC ? Role.SERVER : Role.CLIENT);
+        String name = port == Port.RPC ? "server RPC" : "gossip";
+        if (isOpen && !InetAddress.ofLiteral(bindAddress).isLoopbackAddress()) {
+            log.warn(
+                    "{} port admits unauthenticated peers, which can {}; create a key with \"registry keygen\", set encrypt, and leave encrypt_verify_incoming enabled: port={} {}",
+                    name,
+                    port == Port.RPC ? "read and write all data" : "join the cluster",
+                    number,
+                    admission.describe(port));
+        } else {
+            log.info("{} port admission: port={} {}", name, number, admission.describe(port));
+        }
+    }
+
+    private static void warnAboutAcls(AgentConfig config, Admission admission, boolean aclEnabled) {
+        boolean deniesByDefault =
+                aclEnabled && config.acl().server().defaultPolicy() == DefaultPolicy.DENY;
+        if (!deniesByDefault && admission.roleWithoutCertificate(Port.RPC, false) == Role.CLIENT) {
+            log.warn(
+                    "auto_encrypt.allow_tls lets unauthenticated peers read and write all data; set encrypt, or enable ACLs with default_policy \"deny\": port={}",
+                    config.ports().server());
+        }
+        if (aclEnabled
+                && admission.keyRequired()
+                && admission.roleWithoutCertificate(Port.RPC, true) == Role.SERVER) {
+            log.warn(
+                    "any host with the gossip key can join Raft and bypass ACLs; set verify_incoming and verify_server_hostname to require a server certificate: port={}",
+                    config.ports().server());
+        }
+    }
+}
