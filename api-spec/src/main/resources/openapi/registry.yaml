@@ -3225,7 +3225,7 @@ components:
       name: stale
       in: query
       allowEmptyValue: true
-      description: Any server may answer
+      description: Any server that has caught up with a leader since it started may respond
       schema: {type: string}
     consistent:
       name: consistent
@@ -3375,7 +3375,7 @@ components:
       description: Whether the answering server knows a leader
       schema: {type: boolean}
     X-Consul-LastContact:
-      description: Milliseconds since the answering server heard its leader
+      description: An upper bound for the age of the data in milliseconds
       schema: {type: integer}
     X-Consul-Effective-Consistency:
       description: How the answer was read

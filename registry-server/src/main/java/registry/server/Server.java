@@ -197,7 +197,8 @@ public final class Server implements ServerClient, AutoCloseable {
         handlers.add(
                 SessionEndpoint.ROUTES,
                 new SessionEndpoint(proposer, config.options().sessionTtlMin()));
-        handlers.add(QueryEndpoint.ROUTES, new QueryEndpoint(proposer, config.datacenter()));
+        handlers.add(
+                QueryEndpoint.ROUTES, new QueryEndpoint(proposer, consensus, config.datacenter()));
         handlers.add(TxnEndpoint.ROUTES, new TxnEndpoint(proposer, consensus, rules, listsKeys));
         handlers.add(
                 AclEndpoint.ROUTES,
@@ -307,6 +308,11 @@ public final class Server implements ServerClient, AutoCloseable {
     @Override
     public Freshness freshness() {
         return Freshness.of(consensus.lastContactMillis());
+    }
+
+    @Override
+    public void abandonBlockedReads() {
+        blockingReads.abandonBlockedReads();
     }
 
     public Consensus consensus() {

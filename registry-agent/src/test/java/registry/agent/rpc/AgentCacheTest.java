@@ -63,6 +63,21 @@ class AgentCacheTest {
         assertThat(read(WEB).known().leader()).isTrue();
     }
 
+    @Test
+    void ageIncludesAgeAtServerAndTimeInCache() throws InterruptedException {
+        Answer first = site.read(WEB);
+        kept.keep(
+                client,
+                site,
+                WEB,
+                first.with(new Answer.Known(false, first.index(), true, 60_000)));
+        await().until(() -> read(WEB).lastContactMillis() > 60_000);
+
+        kept.keep(client, site, WEB, site.read(WEB));
+
+        assertThat(read(WEB).lastContactMillis()).isLessThan(60_000);
+    }
+
     /** Nobody can take the places of all others. */
     @Test
     void whoAsksForMostLosesWhatWasAskedLongestAgo() {

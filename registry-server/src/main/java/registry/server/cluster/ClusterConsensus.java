@@ -317,7 +317,7 @@ public final class ClusterConsensus implements Consensus {
 
     @Override
     public long lastContactMillis() {
-        return ofRaft(now -> now.members().lastContactMillis(), 0L);
+        return ofRaft(JraftConsensus::lastContactMillis, NEVER);
     }
 
     @Override

@@ -1,5 +1,8 @@
 package registry.server.query;
 
+import registry.server.rpc.Consistency;
+import registry.server.raft.Consensus;
+import java.util.concurrent.TimeUnit;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
@@ -30,7 +33,7 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /** Keeps prepared queries, shows them and runs them. Source: Consul 1.9.8 */
-public record QueryEndpoint(Proposer proposer, String datacenter) {
+public record QueryEndpoint(Proposer proposer, Consensus consensus, String datacenter) {
     public static final List<ServerRoute<QueryEndpoint>> ROUTES =
             ServerRoute.all(
                     Set.of(Trait.DISCOVERY),
@@ -196,14 +199,19 @@ public record QueryEndpoint(Proposer proposer, String datacenter) {
      * blocks.
      */
     public ReadPlan execute(ServerRequest request) {
+        Meta meta = Meta.of(request, consensus);
         return now((state, caller) -> {
             PreparedQuery query = found(QueryTable.resolve(state, request.name()));
-            return executed(query.service(), query.dns(), request, state);
+            return executed(query.service(), query.dns(), request, state, meta);
         });
     }
 
     private Executed executed(
-            ServiceQuery query, PreparedQuery.Dns dns, ServerRequest request, State state) {
+            ServiceQuery query,
+            PreparedQuery.Dns dns,
+            ServerRequest request,
+            State state,
+            Meta meta) {
         List<ServiceEntry> found = Execution.run(state, query, request);
         return new Executed(
                 found.isEmpty() && request.has(FAILOVER) ? query : null,
@@ -212,13 +220,15 @@ public record QueryEndpoint(Proposer proposer, String datacenter) {
                 dns,
                 datacenter,
                 0,
-                Meta.of(request));
+                meta);
     }
 
     /** Runs a query of another datacenter, which the name holds as JSON. */
     public ReadPlan run(ServerRequest request) {
         ServiceQuery query = Json.read(request.name().getBytes(UTF_8), ServiceQuery.class);
-        return now((state, caller) -> executed(query, PreparedQuery.Dns.NONE, request, state));
+        Meta meta = Meta.of(request, consensus);
+        return now(
+                (state, caller) -> executed(query, PreparedQuery.Dns.NONE, request, state, meta));
     }
 
     private record Executed(
@@ -235,26 +245,31 @@ public record QueryEndpoint(Proposer proposer, String datacenter) {
     /** What describes the answer itself, as in Consul. */
     private record Meta(
             int index,
-            int lastContact,
+            long lastContact,
             boolean knownLeader,
             String consistencyLevel,
             boolean notModified) {
-        static Meta of(ServerRequest request) {
+        static Meta of(ServerRequest request, Consensus consensus) {
             String consistency =
                     switch (request.consistency()) {
                         case DEFAULT -> "leader";
                         case CONSISTENT -> "consistent";
                         case STALE -> "stale";
                     };
-            return new Meta(0, 0, true, consistency, false);
+            boolean isStale = request.consistency() == Consistency.STALE;
+            long ageNanos =
+                    isStale ? TimeUnit.MILLISECONDS.toNanos(consensus.lastContactMillis()) : 0;
+            boolean knownLeader = !isStale || !consensus.leaderId().isEmpty();
+            return new Meta(0, ageNanos, knownLeader, consistency, false);
         }
     }
 
     /** {@code /v1/query/ID-OR-NAME/explain}: the query that would be run. */
     public ReadPlan explain(ServerRequest request) {
+        Meta meta = Meta.of(request, consensus);
         return now((state, caller) -> {
             PreparedQuery query = shown(caller, found(QueryTable.resolve(state, request.name())));
-            return new Explained(query, Meta.of(request));
+            return new Explained(query, meta);
         });
     }
 

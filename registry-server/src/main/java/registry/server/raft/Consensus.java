@@ -11,6 +11,9 @@ import registry.api.AutopilotConfig;
  * commands in the same order. Commands are bytes here.
  */
 public interface Consensus extends AutoCloseable {
+    /** The {@link #lastContactMillis} of a server that has not caught up since it started. */
+    long NEVER = Long.MAX_VALUE;
+
     /**
      * A voter or learner. {@code id} is its node ID, or its Raft ID while no gossip member is known
      * to have that one; {@code address} is its RPC address as {@code ip:port}, empty when unknown.
@@ -61,7 +64,11 @@ public interface Consensus extends AutoCloseable {
      */
     String leaderAddress();
 
-    /** Milliseconds since the last message from the leader; 0 on the leader itself. */
+    /**
+     * Returns an upper bound for the age of the local state in milliseconds: 0 on a {@linkplain
+     * #isReadyLeader ready leader}, and {@link #NEVER} until this process has caught up with a
+     * leader. The bound holds for any state that is read after this call.
+     */
     long lastContactMillis();
 
     List<Peer> peers();

@@ -71,6 +71,7 @@ public final class JraftConsensus implements AutoCloseable {
     private final ExecutorService snapshotThread =
             Executors.newSingleThreadExecutor(
                     Thread.ofPlatform().daemon().name("raft-snapshot").factory());
+    private final StateAge stateAge = new StateAge(this::readIndex);
     private final AtomicInteger pending = new AtomicInteger();
     private final AtomicLong pendingBytes = new AtomicLong();
 
@@ -128,6 +129,7 @@ public final class JraftConsensus implements AutoCloseable {
             close();
             throw new IOException("the Raft engine did not start, the log says why");
         }
+        connections.onLeaderMessage(stateAge::refresh);
         parts.connections().engineRuns(true);
         if (store.isEmpty() && founders.size() > 1 && founders.getFirst().equals(self)) {
             Thread.ofVirtual().name("first-election").start(this::standFirst);
@@ -228,6 +230,20 @@ public final class JraftConsensus implements AutoCloseable {
                 && (machine.isSoleVoter() || members.hearsQuorum());
     }
 
+    /** See {@link Consensus#lastContactMillis}. */
+    public long lastContactMillis() {
+        return markCurrentIfLeader() ? 0 : stateAge.millis();
+    }
+
+    private boolean markCurrentIfLeader() {
+        long now = System.nanoTime();
+        boolean isReadyLeader = isReadyLeader();
+        if (isReadyLeader) {
+            stateAge.markCurrent(now);
+        }
+        return isReadyLeader;
+    }
+
     public boolean isLeader() {
         return node.isLeader(false);
     }
@@ -254,7 +270,8 @@ public final class JraftConsensus implements AutoCloseable {
         stats.put("applied_index", String.valueOf(appliedIndex()));
         stats.put("commit_index", String.valueOf(unlessStopped(node::getLastCommittedIndex)));
         stats.put("fsm_pending", String.valueOf(pending.get()));
-        stats.put("last_contact", members.lastContactMillis() + "ms");
+        long lastContact = lastContactMillis();
+        stats.put("last_contact", lastContact == Consensus.NEVER ? "never" : lastContact + "ms");
         stats.put("last_log_index", String.valueOf(store.getLastLogIndex()));
         stats.put("first_log_index", String.valueOf(store.getFirstLogIndex()));
         stats.put("last_snapshot_index", String.valueOf(snapshotIndex()));
@@ -293,9 +310,10 @@ public final class JraftConsensus implements AutoCloseable {
         return newest == null ? 0 : newest.index();
     }
 
-    /** To be called every second. Takes a snapshot of a small state, if it is a good moment. */
+    /** Updates a leader's state age and takes a snapshot if one is due. Call every second. */
     public void maintain() {
         if (!closed) {
+            markCurrentIfLeader();
             snapshotPolicy.lookForQuiet();
         }
     }

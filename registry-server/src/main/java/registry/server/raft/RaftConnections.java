@@ -87,7 +87,7 @@ final class RaftConnections implements AutoCloseable {
     /** Done when the engine has started; earlier requests wait for it. */
     private final CompletableFuture<Void> started = new CompletableFuture<>();
 
-    private volatile long leaderHeard = System.nanoTime();
+    private volatile Runnable onLeaderMessage = () -> {};
 
     /** Platform threads: what they run syncs the log. */
     private final ExecutorService workers =
@@ -148,9 +148,9 @@ final class RaftConnections implements AutoCloseable {
         });
     }
 
-    /** Since the last message of a server that considers itself the leader. */
-    long millisSinceLeader() {
-        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - leaderHeard);
+    /** Sets the listener for incoming AppendEntries requests. The listener must not block. */
+    void onLeaderMessage(Runnable listener) {
+        onLeaderMessage = listener;
     }
 
     /** On the leader: time since a peer's last answer; the maximum if it never answered. */
@@ -326,7 +326,7 @@ final class RaftConnections implements AutoCloseable {
                 return;
             }
             if (message instanceof AppendEntriesRequest) {
-                leaderHeard = System.nanoTime();
+                onLeaderMessage.run();
             }
             RpcProcessor<?> processor = processors.get(message.getClass().getName());
             if (processor == null) {

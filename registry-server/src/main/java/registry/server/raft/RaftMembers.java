@@ -49,10 +49,6 @@ public record RaftMembers(
         return leader == null || leader.isEmpty() ? "" : leader.getIp();
     }
 
-    public long lastContactMillis() {
-        return node.isLeader(false) ? 0 : parts.connections().millisSinceLeader();
-    }
-
     /** By Raft ID, without addresses. */
     public List<Peer> peers() {
         String leader = leaderId();

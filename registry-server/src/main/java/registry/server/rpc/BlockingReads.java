@@ -1,5 +1,6 @@
 package registry.server.rpc;
 
+import java.util.concurrent.atomic.AtomicInteger;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Set;
@@ -53,6 +54,7 @@ public final class BlockingReads implements AutoCloseable {
     private final AnswerCache cache;
     private final Semaphore collecting = new Semaphore(1);
     private final ReadAccess access;
+    private final AtomicInteger abandonCount = new AtomicInteger();
     private volatile boolean closed;
 
     /**
@@ -161,6 +163,7 @@ public final class BlockingReads implements AutoCloseable {
             }
         }
         Thread parked = Thread.currentThread();
+        int initialAbandonCount = abandonCount.get();
         var watches = new ArrayList<>(readPlan.watches());
         watches.add(TokenResolver.SCOPE);
         try {
@@ -173,6 +176,9 @@ public final class BlockingReads implements AutoCloseable {
                 LockSupport.parkNanos(left);
                 if (Thread.interrupted()) {
                     throw new InterruptedException();
+                }
+                if (abandonCount.get() != initialAbandonCount) {
+                    throw ApiException.noLeader();
                 }
                 // What has woken it has also removed it.
                 store.watches().register(watches, parked);
@@ -208,18 +214,28 @@ public final class BlockingReads implements AutoCloseable {
         store.watches().wakeAll();
     }
 
+    /** See {@link ServerClient#abandonBlockedReads}. */
+    public void abandonBlockedReads() {
+        abandonCount.incrementAndGet();
+        store.watches().wakeAll();
+    }
+
     @Override
     public void close() {
         closed = true;
         store.watches().wakeAll();
     }
 
-    /** Whether this server may answer now: never with an empty answer while no state is known. */
+    /**
+     * Returns whether the local state can serve the request. A restarted server has only its last
+     * snapshot, whose age is unknown, so even stale reads require one catch-up with a leader.
+     */
     private boolean mayAnswer(ServerRequest request) {
-        // A server that has joined but not caught up knows a leader but has no state.
-        return !closed
-                && (request.consistency() == Consistency.STALE && store.current().index() > 0
-                        || consensus.isReadyLeader());
+        boolean canServeStale =
+                request.consistency() == Consistency.STALE
+                        && store.current().index() > 0
+                        && consensus.lastContactMillis() != Consensus.NEVER;
+        return !closed && (canServeStale || consensus.isReadyLeader());
     }
 
     /** The answer from the current state. */
@@ -242,13 +258,18 @@ public final class BlockingReads implements AutoCloseable {
     private final class View {
         private final ServerRequest request;
         private final ReadPlan readPlan;
-        private final State state = store.current();
+        private final long ageMillis;
+        private final State state;
         private final Authorizer caller;
         private final long index;
 
         View(ServerRequest request, ReadPlan readPlan) {
             this.request = request;
             this.readPlan = readPlan;
+            // Read the age first: a later age could describe a newer state.
+            ageMillis =
+                    request.consistency() == Consistency.STALE ? consensus.lastContactMillis() : 0;
+            state = store.current();
             caller = access.caller(state, request);
             // The index of hidden keys would tell that they are there.
             index = readPlan.index(rows());
@@ -312,9 +333,7 @@ public final class BlockingReads implements AutoCloseable {
                             // Another answer after a change of rights needs another index.
                             Math.max(1, Math.max(index, state.index(TokenResolver.SCOPE))),
                             !consensus.leaderId().isEmpty(),
-                            request.consistency() == Consistency.STALE
-                                    ? consensus.lastContactMillis()
-                                    : 0);
+                            ageMillis);
             return content != null && request.streamed()
                     ? answer.withContent(new StateContent(store, content)).with(known)
                     : answer.with(known);

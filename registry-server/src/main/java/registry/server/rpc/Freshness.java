@@ -1,17 +1,25 @@
 package registry.server.rpc;
 
+import registry.server.raft.Consensus;
+
 /** How suitable the state of a server is for stale reads, ordered from best to worst. */
 public enum Freshness {
     /** The state is at most a few seconds behind the leader's. */
     CURRENT,
 
     /** The server has fallen behind, for example because it is partitioned from the leader. */
-    LAGGING;
+    LAGGING,
+
+    /** The server has not caught up with a leader since it started, and rejects stale reads. */
+    NOT_CAUGHT_UP;
 
     private static final long MAX_CURRENT_AGE_MILLIS = 3_000;
 
-    /** Classifies the result of {@link registry.server.raft.Consensus#lastContactMillis}. */
+    /** Classifies the result of {@link Consensus#lastContactMillis}. */
     public static Freshness of(long lastContactMillis) {
+        if (lastContactMillis == Consensus.NEVER) {
+            return NOT_CAUGHT_UP;
+        }
         return lastContactMillis <= MAX_CURRENT_AGE_MILLIS ? CURRENT : LAGGING;
     }
 }

@@ -45,6 +45,11 @@ public interface ServerClient {
         default Freshness freshness() {
             return serverClient().freshness();
         }
+
+        @Override
+        default void abandonBlockedReads() {
+            serverClient().abandonBlockedReads();
+        }
     }
 
     /**
@@ -108,6 +113,12 @@ public interface ServerClient {
     default Freshness freshness() {
         return Freshness.CURRENT;
     }
+
+    /**
+     * Fails the blocking queries that are waiting for the state in this process with NO_LEADER, so
+     * that they are retried on another server. Meaningful only on a server.
+     */
+    default void abandonBlockedReads() {}
 
     /** The servers of another datacenter. All is refused while none of that name is known. */
     default ServerClient in(String datacenter) {

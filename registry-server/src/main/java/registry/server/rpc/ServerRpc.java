@@ -1,5 +1,7 @@
 package registry.server.rpc;
 
+import registry.server.transport.PeerDialer;
+import java.util.Optional;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;
@@ -14,13 +16,18 @@ import registry.server.transport.Protocol;
 import registry.server.transport.Transport;
 
 /**
- * Answers the requests of this process and of agents on a server. What only the leader may answer
- * is forwarded to it, once.
+ * Routes the requests of this process and of client agents on a server.
+ *
+ * <ul>
+ *   <li>Writes and non-stale reads go to the leader. If the leader is unknown or unreachable, they
+ *       are relayed through another server.
+ *   <li>Stale reads are served locally, unless this server has fallen behind and another one is
+ *       {@linkplain Freshness#CURRENT current}.
+ * </ul>
  */
 public final class ServerRpc extends Router {
     private static final long MAX_PAUSE_MILLIS = 500;
     private static final long CHECK_MILLIS = 200;
-    private static final String VIA = "via ";
 
     /** Catches the requests that were still on their way to the old leader at the first check. */
     private static final int ABANDON_CHECKS = 3;
@@ -33,8 +40,11 @@ public final class ServerRpc extends Router {
     private final Datacenters datacenters;
     private final RpcTarget here;
 
-    /** The leaders that were asked, by address, and behind {@link #VIA} those that ask one. */
-    private final Map<String, RemoteServer> others = new ConcurrentHashMap<>();
+    /** The other voters and the leader, by RPC address. */
+    private final Map<String, OtherServer> others = new ConcurrentHashMap<>();
+
+    /** The server that serves stale reads while this one is behind; otherwise null. */
+    private volatile @Nullable OtherServer substitute;
 
     /** Whether another server may lead one day: what only this one can apply needs no number. */
     private volatile boolean hasOthers = true;
@@ -42,6 +52,35 @@ public final class ServerRpc extends Router {
     // Used by checkServers only.
     private String seen = "";
     private int checksToAbandon;
+
+    /** The connection to another server. */
+    private final class OtherServer {
+        /** Sends requests that the other server must handle itself. */
+        final RemoteServer direct;
+
+        /** Sends requests that the other server may forward to the leader. */
+        final RemoteServer relay;
+
+        /** The result of the last {@link #probe}. */
+        volatile boolean reportedCurrent;
+
+        OtherServer(String address) {
+            InetSocketAddress at = IpText.socketAddress(address);
+            PeerDialer dialer = transport.dial("", protocol, () -> at, MAX_PAUSE_MILLIS);
+            direct = new RemoteServer(address, dialer, true);
+            relay = new RemoteServer(address, dialer, false);
+        }
+
+        void probe() {
+            direct.status(
+                    (status, _) -> reportedCurrent = status.freshness() == Freshness.CURRENT,
+                    () -> reportedCurrent = false);
+        }
+
+        boolean isCurrent() {
+            return reportedCurrent && direct.isConnected();
+        }
+    }
 
     /**
      * @param local the server of this process
@@ -65,11 +104,43 @@ public final class ServerRpc extends Router {
         start();
     }
 
-    /** A former leader may be frozen while its connection looks healthy. */
     @Override
     protected long checkServers(boolean quiet) {
-        hasOthers = local.peers().size() > 1;
+        List<String> voters = local.peers();
         String leader = local.leader();
+        hasOthers = voters.size() > 1;
+        connect(voters, leader);
+        abandonFormerLeaders(leader);
+        boolean isCurrent = local.freshness() == Freshness.CURRENT;
+        if (isCurrent) {
+            substitute = null;
+            others.values().forEach(other -> other.reportedCurrent = false);
+        } else {
+            findSubstitute();
+        }
+        return quiet && isCurrent && checksToAbandon == 0 ? QUIET_CHECK_MILLIS : CHECK_MILLIS;
+    }
+
+    /**
+     * Connects to every voter in advance. A firewall that starts to block new connections then
+     * leaves this server able to reach any future leader, and to relay requests for others.
+     */
+    private void connect(List<String> voters, String leader) {
+        for (String voter : voters) {
+            if (!voter.equals(self)) {
+                others.computeIfAbsent(voter, OtherServer::new);
+            }
+        }
+        others.forEach((address, other) -> {
+            if (!voters.contains(address) && !address.equals(leader)) {
+                others.remove(address);
+                other.direct.close();
+            }
+        });
+    }
+
+    /** Retries pending requests after a leader change: the former leader may be frozen. */
+    private void abandonFormerLeaders(String leader) {
         if (!leader.equals(seen)) {
             seen = leader;
             checksToAbandon = ABANDON_CHECKS;
@@ -77,12 +148,28 @@ public final class ServerRpc extends Router {
         if (checksToAbandon > 0 && !leader.isEmpty()) {
             checksToAbandon--;
             others.forEach((address, other) -> {
+                other.relay.abandon();
                 if (!address.equals(leader)) {
-                    other.abandon();
+                    other.direct.abandon();
                 }
             });
         }
-        return quiet && checksToAbandon == 0 ? QUIET_CHECK_MILLIS : CHECK_MILLIS;
+    }
+
+    /** Chooses a current server for stale reads, and moves the blocked ones to it. */
+    private void findSubstitute() {
+        others.values().forEach(OtherServer::probe);
+        OtherServer previous = substitute;
+        if (previous == null || !previous.isCurrent()) {
+            substitute =
+                    others.values().stream().filter(OtherServer::isCurrent).findAny().orElse(null);
+            if (previous != null) {
+                previous.direct.abandon();
+            }
+        }
+        if (substitute != null) {
+            local.abandonBlockedReads();
+        }
     }
 
     /** For the agents and servers of this datacenter. */
@@ -101,7 +188,7 @@ public final class ServerRpc extends Router {
 
     @Override
     public @Nullable Answer readNow(ServerRequest request) {
-        return request.datacenter().isEmpty() ? local.readNow(request) : null;
+        return request.datacenter().isEmpty() && substitute == null ? local.readNow(request) : null;
     }
 
     @Override
@@ -122,24 +209,38 @@ public final class ServerRpc extends Router {
     @Override
     public void close() {
         super.close();
-        others.values().forEach(RemoteServer::close);
+        others.values().forEach(other -> other.direct.close());
     }
 
-    /** A server that hears no leader may be cut off: another one may hear it. */
     @Override
     protected RpcTarget pick(boolean stale, @Nullable RpcTarget failed) {
+        OtherServer current = substitute;
+        if (stale && current != null && current.direct != failed) {
+            return current.direct;
+        }
         String leader = local.leader();
-        if (stale && failed != here || leader.equals(self)) {
-            return here;
-        } else if (!leader.isEmpty()) {
-            return others.computeIfAbsent(leader, _ -> dial(leader, true));
-        }
-        List<String> voters = local.peers().stream().filter(peer -> !peer.equals(self)).toList();
-        if (voters.isEmpty()) {
+        if ((stale && failed != here) || leader.equals(self)) {
             return here;
         }
-        String any = voters.get(ThreadLocalRandom.current().nextInt(voters.size()));
-        return others.computeIfAbsent(VIA + any, _ -> dial(any, false));
+        if (leader.isEmpty()) {
+            return anyRelay().orElse(here);
+        }
+        // The first attempt always goes to the leader. A relayed request gets only one attempt, so
+        // servers that cannot reach the leader do not relay it in a loop.
+        RemoteServer direct = others.computeIfAbsent(leader, OtherServer::new).direct;
+        return direct == failed && !direct.isConnected() ? anyRelay().orElse(direct) : direct;
+    }
+
+    /** Returns a random connected server, which may be able to reach the leader. */
+    private Optional<RpcTarget> anyRelay() {
+        List<RemoteServer> relays =
+                others.values().stream()
+                        .map(other -> other.relay)
+                        .filter(RemoteServer::isConnected)
+                        .toList();
+        return relays.isEmpty()
+                ? Optional.empty()
+                : Optional.of(relays.get(ThreadLocalRandom.current().nextInt(relays.size())));
     }
 
     @Override
@@ -152,12 +253,6 @@ public final class ServerRpc extends Router {
         return holdMillis == 0 && local.leader().isEmpty()
                 ? local.read(request)
                 : super.read(request, holdMillis);
-    }
-
-    private RemoteServer dial(String address, boolean leads) {
-        InetSocketAddress at = IpText.socketAddress(address);
-        return new RemoteServer(
-                address, transport.dial("", protocol, () -> at, MAX_PAUSE_MILLIS), leads);
     }
 
     @Override

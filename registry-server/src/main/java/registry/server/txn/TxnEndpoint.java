@@ -52,10 +52,10 @@ public record TxnEndpoint(
     /** A transaction that only reads; the name of the request is the transaction as JSON. */
     private ReadPlan plan(ServerRequest request) {
         byte[] steps = request.name().getBytes(UTF_8);
+        boolean isStale = request.consistency() == Consistency.STALE;
+        long contact = isStale ? consensus.lastContactMillis() : 0;
         return ReadPlan.now((state, caller) -> {
             TxnResult result = run(state, caller, steps, txn -> read(state, txn));
-            boolean isStale = request.consistency() == Consistency.STALE;
-            long contact = isStale ? consensus.lastContactMillis() : 0;
             return answer(request, result, contact);
         });
     }

@@ -1,5 +1,9 @@
 package registry.server.faults;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+import registry.api.ApiException;
+import registry.api.KvWrite;
+import java.util.Objects;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
@@ -189,6 +193,24 @@ final class FaultCluster implements AutoCloseable {
             }
         }
         return null;
+    }
+
+    /** Waits for a leader and returns the other servers. */
+    List<Node> followers() {
+        Node leader = awaitLeader();
+        return nodes.stream().filter(node -> node != leader).toList();
+    }
+
+    Node awaitLeader() {
+        return await().atMost(Duration.ofSeconds(60)).until(this::leader, Objects::nonNull);
+    }
+
+    /** Sets a key, and retries if the leader changes. */
+    void put(String key, String value) {
+        var write = new KvWrite(KvWrite.Verb.SET, key, value.getBytes(UTF_8), 0, 0, null);
+        await().atMost(Duration.ofSeconds(60))
+                .ignoreException(ApiException.class)
+                .until(() -> awaitLeader().life().write(write));
     }
 
     void weather(Weather weather) {

@@ -19,6 +19,7 @@ public final class LocalConsensus implements Consensus {
     private long term = 1;
     private volatile boolean leading = true;
     private volatile String followed = "";
+    private volatile long lastContactMillis;
 
     public LocalConsensus(StateMachine stateMachine) {
         this.stateMachine = stateMachine;
@@ -92,7 +93,11 @@ public final class LocalConsensus implements Consensus {
 
     @Override
     public long lastContactMillis() {
-        return 0;
+        return lastContactMillis;
+    }
+
+    public void setLastContactMillis(long millis) {
+        lastContactMillis = millis;
     }
 
     @Override

@@ -65,6 +65,23 @@ class BlockingReadsTest {
         assertThat(reads.readNow(BLOCKED)).isNull();
     }
 
+    @Test
+    void stalePreparedQueryReportsAgeInBody() {
+        try (var test = new TestServer()) {
+            test.write(
+                    "POST /v1/query", "", Map.of("Name", "q", "Service", Map.of("Service", "web")));
+            test.consensus.depose();
+            test.consensus.setLastContactMillis(5_000);
+            ServerRequest execute = ServerRequest.now(ServerRequest.QUERY_EXECUTE, "q", Map.of());
+
+            Answer reply = test.ask(execute.with(Consistency.STALE)).join();
+
+            assertThat(reply.body())
+                    .asString()
+                    .contains("\"LastContact\":5000000000,\"KnownLeader\":false");
+        }
+    }
+
     /** Seen: 400 transactions that read 800 KB ended a server, which had all answers in memory. */
     @Test
     void largeAnswersThatAreNotKeptAreMadeWhileTheyAreSent() {

@@ -341,6 +341,56 @@ class ServerRpcTest {
     }
 
     @Test
+    void relaysThroughAnotherServerWhenLeaderIsKnownButUnreachable() throws InterruptedException {
+        var blocked = new Follower();
+        blocked.leader = "127.0.0.1:2";
+        blocked.peers =
+                List.of("127.0.0.1:2", "127.0.0.1:3", "127.0.0.1:" + followerAddress.getPort());
+        Transport transport = own(new Transport(() -> "", null));
+        var server = own(new ServerRpc(blocked, transport, "n3", "127.0.0.1:3", Datacenters.NONE));
+
+        assertThat(write(server, set("a", "1"))).isTrue();
+        assertThat(server.read(get("a", 0, Consistency.DEFAULT)).found()).isTrue();
+    }
+
+    @Test
+    void laggingServerMovesStaleReadsToCurrentServer() throws InterruptedException {
+        TestServer lagging = own(new TestServer());
+        lagging.put("a", "old");
+        lagging.consensus.depose();
+        leader.put("a", "old");
+        leader.put("a", "new");
+        var local =
+                new ServerClient.Forwarding() {
+                    @Override
+                    public ServerClient serverClient() {
+                        return lagging.server;
+                    }
+
+                    @Override
+                    public List<String> peers() {
+                        return List.of("127.0.0.1:3", follower.leader);
+                    }
+                };
+        Transport transport = own(new Transport(() -> "", null));
+        var server = own(new ServerRpc(local, transport, "n3", "127.0.0.1:3", Datacenters.NONE));
+        ServerRequest stale = get("a", 0, Consistency.STALE);
+        long oldIndex = server.read(stale).index();
+        var blocked =
+                new TestServer.Pending(() -> server.read(get("a", oldIndex, Consistency.STALE)));
+        assertThat(blocked).isNotDone();
+
+        lagging.consensus.setLastContactMillis(60_000);
+
+        assertThat(reply(blocked).index()).isEqualTo(modified("a"));
+        assertThat(server.readNow(stale)).isNull();
+        assertThat(server.read(stale).index()).isEqualTo(modified("a"));
+
+        lagging.consensus.setLastContactMillis(0);
+        await().until(() -> server.read(stale).index() == oldIndex);
+    }
+
+    @Test
     void theErrorNamesALeaderThatDoesNotAnswer() {
         follower.leader = "127.0.0.1:2";
         assertThatThrownBy(() -> write(overLink(), set("a", "1"), 100))

@@ -1,5 +1,6 @@
 package registry.server.storage;
 
+import java.util.concurrent.CompletableFuture;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -70,6 +71,16 @@ public final class TornStore extends NodeStore {
 
     public void mood(Mood next) {
         mood = next;
+    }
+
+    /** Blocks all writes until the returned future is completed. */
+    public CompletableFuture<Void> hang() {
+        var recovered = new CompletableFuture<Void>();
+        mood((_, sync) -> {
+            recovered.join();
+            return sync;
+        });
+        return recovered;
     }
 
     /** Exit code of the process, had it been one that ended itself; 0 before. */

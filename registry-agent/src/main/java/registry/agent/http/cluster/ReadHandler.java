@@ -185,7 +185,9 @@ final class ReadHandler {
         if (read.options().cached()) {
             lines.add(new Header("X-Cache", isKept ? "HIT" : "MISS"));
             if (isKept) {
-                lines.add(new Header("Age", Long.toString(reply.lastContactMillis() / 1_000)));
+                // As in Consul, Age is 0 while the entry is being refreshed in the background.
+                long ageSeconds = reply.known().leader() ? 0 : reply.lastContactMillis() / 1_000;
+                lines.add(new Header("Age", Long.toString(ageSeconds)));
             }
         }
         return (reply.found() ? reply : Answer.empty(404)).withAll(lines);
