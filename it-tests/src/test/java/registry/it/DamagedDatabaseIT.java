@@ -30,7 +30,13 @@ final class DamagedDatabaseIT {
     private static final Duration ASK = Duration.ofSeconds(10);
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final String SERVICE =
-            "{\"Name\":\"kept\",\"ID\":\"kept\",\"Check\":{\"CheckID\":\"kept\",\"TTL\":\"24h\",\"Status\":\"passing\"}}";
+            """
+            {"Name": "kept", "Check": {"Args": ["true"], "Interval": "1h", "Status": "passing"}}\
+            """;
+    private static final String FAILING_SERVICE =
+            """
+            {"Name": "failed", "Check": {"CheckID": "beat", "TTL": "24h", "Status": "passing"}}\
+            """;
 
     private enum Damage {
         LOG_CUT,
@@ -73,7 +79,8 @@ final class DamagedDatabaseIT {
 
     @Test
     void aNodeComesBackWithAllThatItHad() throws Exception {
-        try (Cluster cluster = Cluster.of(3).clients(1).start()) {
+        try (Cluster cluster =
+                Cluster.of(3).clients(1).with("enable_script_checks", true).start()) {
             heal(cluster, cluster.awaitLeader(), Damage.LOG_CUT);
             heal(cluster, cluster.clients().getFirst(), Damage.CURRENT_GONE);
             foundNothing(cluster);
@@ -116,7 +123,8 @@ final class DamagedDatabaseIT {
     @Tag("soak")
     @Test
     void damagedDatabasesLoseNothing() throws Exception {
-        try (Cluster cluster = Cluster.of(3).clients(1).start()) {
+        try (Cluster cluster =
+                Cluster.of(3).clients(1).with("enable_script_checks", true).start()) {
             IntPredicate more = Soak.rounds();
             for (int round = 0; more.test(round); round++) {
                 Damage damage = Damage.values()[round % Damage.values().length];
@@ -129,6 +137,8 @@ final class DamagedDatabaseIT {
         Node witness =
                 cluster.servers().stream().filter(node -> node != victim).findFirst().orElseThrow();
         put(victim, "/v1/agent/service/register", SERVICE);
+        put(victim, "/v1/agent/service/register", FAILING_SERVICE);
+        put(victim, "/v1/agent/check/fail/beat", "");
         if (damage == Damage.TABLE_GONE) {
             for (int i = 0; i < 20; i++) {
                 put(victim, "/v1/kv/large", "x".repeat(400_000));
@@ -156,9 +166,12 @@ final class DamagedDatabaseIT {
                     .untilAsserted(() ->
                             assertThat(load.missing()).as("%s of %s", damage, victim).isEmpty());
             others.assertWell();
+            assertThat(JSON.readTree(text(victim, "/v1/agent/checks")).at("/beat/Status").asText())
+                    .isEqualTo("critical");
             if (damage != Damage.MANIFEST_CUT) {
                 // A part of the manifest may be all that is needed.
                 assertThat(victim.agent().log()).contains("a new database has taken the place");
+                assertThat(text(victim, "/v1/agent/checks")).contains("database was repaired");
             }
         }
     }

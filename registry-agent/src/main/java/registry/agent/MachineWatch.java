@@ -1,5 +1,6 @@
 package registry.agent;
 
+import registry.api.os.DiskIo;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileStore;
@@ -45,8 +46,10 @@ record MachineWatch(Thread thread) implements AutoCloseable {
                             Map<String, String> before = Map.of();
                             while (!Thread.currentThread().isInterrupted()) {
                                 var found = new TreeMap<String, String>();
-                                otherConsul(UNITS).ifPresent(text -> found.put("consul", text));
-                                fullDisk(dataDir).ifPresent(text -> found.put("disk", text));
+                                DiskIo.call(() -> otherConsul(UNITS))
+                                        .ifPresent(text -> found.put("consul", text));
+                                DiskIo.call(() -> fullDisk(dataDir))
+                                        .ifPresent(text -> found.put("disk", text));
                                 port.get().ifPresent(text -> found.put("port", text));
                                 datacenter
                                         .get()

@@ -1,5 +1,6 @@
 package registry.agent;
 
+import registry.api.os.DiskIo;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -40,7 +41,7 @@ record Reload(
     void run() {
         LoadedConfig read;
         try {
-            read = ConfigLoader.load(sources);
+            read = DiskIo.call(() -> ConfigLoader.load(sources));
         } catch (ConfigException e) {
             throw new ApiException(ApiException.Kind.INTERNAL, String.valueOf(e.getMessage()), e);
         }

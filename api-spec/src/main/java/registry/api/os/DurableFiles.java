@@ -54,8 +54,13 @@ public final class DurableFiles {
         replace(file, content, PrivateFiles.OWNER_ONLY);
     }
 
-    /** The same for a file that others may read. */
-    public static void replace(Path file, byte[] content, FileAttribute<?> rights)
+    /** Replaces a file like {@link #replace(Path, byte[])}, with the given permissions. */
+    public static void replace(Path file, byte[] content, FileAttribute<?> permissions)
+            throws IOException {
+        DiskIo.run(() -> writeAndRename(file, content, permissions));
+    }
+
+    private static void writeAndRename(Path file, byte[] content, FileAttribute<?> permissions)
             throws IOException {
         Path parent = file.toAbsolutePath().getParent();
         if (parent != null) {
@@ -67,7 +72,7 @@ public final class DurableFiles {
                 FileChannel.open(
                         fresh,
                         Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-                        rights)) {
+                        permissions)) {
             ByteBuffer left = ByteBuffer.wrap(content);
             while (left.hasRemaining()) {
                 channel.write(left);

@@ -1,5 +1,6 @@
 package registry.agent.check;
 
+import registry.api.os.DiskIo;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -45,7 +46,7 @@ public record ScriptCheck() implements Check {
             throws InterruptedException {
         Process process;
         try {
-            process = start(args);
+            process = DiskIo.call(() -> start(args));
         } catch (IOException e) {
             return CheckResult.critical(String.valueOf(e.getMessage()));
         }

@@ -37,7 +37,8 @@ public final class ConfigWatcher implements AutoCloseable {
     }
 
     public void start(Runnable changed) {
-        thread = Thread.ofVirtual().name("config-watcher").start(() -> run(changed));
+        // A platform thread, because it blocks on the disk (see DiskIo).
+        thread = Thread.ofPlatform().daemon().name("config-watcher").start(() -> run(changed));
     }
 
     private void run(Runnable changed) {

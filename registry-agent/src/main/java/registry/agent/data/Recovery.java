@@ -128,7 +128,9 @@ public final class Recovery {
                 for (RowCopies.Row row : copies) {
                     store.put(row.family(), row.key(), row.value(), false);
                 }
-                new LocalStore(store).nodeId(id);
+                var localStore = new LocalStore(store);
+                localStore.nodeId(id);
+                localStore.markResultsLost();
                 if (config.node().server()) {
                     // A member of this cluster that has not taken part yet: the leader lets it in.
                     new RaftDisk(store, fresh, config.node().name()).bind(clusterId, List.of());

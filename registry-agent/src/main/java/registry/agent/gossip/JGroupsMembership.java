@@ -1,5 +1,8 @@
 package registry.agent.gossip;
 
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.ArrayBlockingQueue;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.stream.Collectors.toSet;
 
@@ -79,7 +82,18 @@ public final class JGroupsMembership implements Membership {
     /** Whether the listeners know of the last change; many changes may come at once. */
     private final AtomicBoolean changeTold = new AtomicBoolean(true);
 
-    /** Tells listeners, and writes where the members are. */
+    /** Saves the members' addresses. While the disk hangs, only the newest task stays queued. */
+    private final ExecutorService memberFileWriter =
+            new ThreadPoolExecutor(
+                    0,
+                    1,
+                    0,
+                    MILLISECONDS,
+                    new ArrayBlockingQueue<>(1),
+                    Thread.ofPlatform().daemon().name("gossip-member-file").factory(),
+                    new ThreadPoolExecutor.DiscardOldestPolicy());
+
+    /** Notifies listeners and schedules join retries. Its tasks must not wait for the disk. */
     private final ScheduledExecutorService chores =
             Executors.newSingleThreadScheduledExecutor(
                     Thread.ofPlatform().daemon().name("gossip-chores").factory());
@@ -119,6 +133,7 @@ public final class JGroupsMembership implements Membership {
         node = new LocalNode(first, new LocalClock(SWIM.now()), table, new Random());
         protocol = new SWIM(config, new MembershipProtocol(node, nameConflict), this::act);
         closing.push(chores::shutdownNow);
+        closing.push(memberFileWriter::shutdownNow);
         closing.push(keyrings);
     }
 
@@ -241,7 +256,7 @@ public final class JGroupsMembership implements Membership {
         Thread.startVirtualThread(() -> protocol.accept(new Input.Seeds(seeds.addresses())));
         Set<InetSocketAddress> living = table.addresses();
         if (living.size() > 1 && ownRecord().state() == State.ALIVE) {
-            seeds.remember(living);
+            memberFileWriter.execute(() -> seeds.remember(living));
         }
         long next = living.size() > 1 ? 2 * pause : Math.min(2 * pause, ALONE_RETRY_MILLIS);
         later(() -> joinAgain(next), pause);

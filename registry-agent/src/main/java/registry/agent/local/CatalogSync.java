@@ -97,6 +97,7 @@ final class CatalogSync implements AutoCloseable {
 
     // Used by the loop only.
     private final List<Thread> watches = new ArrayList<>();
+    private @Nullable Consumer<List<HealthCheck>> beforeFirstSync;
 
     CatalogSync(LocalTables localTables, ServerClient serverClient, RandomGenerator random) {
         this.localTables = localTables;
@@ -108,7 +109,13 @@ final class CatalogSync implements AutoCloseable {
         refusals = listener;
     }
 
-    void start() {
+    /**
+     * Starts anti-entropy.
+     *
+     * @param beforeFirstSync receives the catalog's checks of this node before any is overwritten
+     */
+    void start(Consumer<List<HealthCheck>> beforeFirstSync) {
+        this.beforeFirstSync = beforeFirstSync;
         thread.start();
     }
 
@@ -222,10 +229,14 @@ final class CatalogSync implements AutoCloseable {
         Answer checks = read("GET /v1/health/node/", 0);
         var view = Json.read(services.body(), NodeView.class);
         acknowledgedNode = view.node() == null ? null : view.node().withIndexes(0, 0);
+        HealthCheck[] catalogChecks = Json.read(checks.body(), HealthCheck[].class);
+        if (beforeFirstSync != null) {
+            beforeFirstSync.accept(List.of(catalogChecks));
+            beforeFirstSync = null;
+        }
         Map<String, Registered> theirs =
                 Registered.byGroup(
-                        view.services() == null ? List.of() : view.services(),
-                        Json.read(checks.body(), HealthCheck[].class));
+                        view.services() == null ? List.of() : view.services(), catalogChecks);
         if (!localTables.has(LocalTables.SERVICE_CONSUL)) {
             // The leader registers it for each server.
             theirs.remove(LocalTables.SERVICE_CONSUL);

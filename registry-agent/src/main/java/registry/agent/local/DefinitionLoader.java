@@ -28,6 +28,8 @@ record DefinitionLoader(
         LocalStore store,
         LocalChecks localChecks,
         Timers timers) {
+    private static final String RESULT_LOST =
+            "The agent's database was repaired and the last status was lost. Waiting for the next TTL update.";
 
     void load(Definitions files) {
         admit(files);
@@ -68,10 +70,21 @@ record DefinitionLoader(
         Set<String> left = new HashSet<>(stored.results().keySet());
         for (LocalCheck check : created) {
             left.remove(LocalTables.group(check.id()));
-            restore(check, stored.results().get(LocalTables.group(check.id())));
+            LocalStore.Result result = stored.results().get(LocalTables.group(check.id()));
+            if (stored.resultsLost() && check.isTtl()) {
+                // The initial status of the definition could revive an instance that had failed.
+                result =
+                        new LocalStore.Result(
+                                HealthCheck.CRITICAL, RESULT_LOST, timers.now().toEpochMilli(), 0);
+                changes.putResult(check.id(), result);
+            }
+            restore(check, result);
+        }
+        if (stored.resultsLost()) {
+            changes.clearResultsLost();
         }
         left.forEach(changes::deleteResult);
-        changes.write();
+        changes.submit();
         created.forEach(localChecks::begin);
     }
 
@@ -82,6 +95,7 @@ record DefinitionLoader(
 
     /** A check continues in its last state, except a TTL check whose deadline has passed. */
     private void restore(LocalCheck check, LocalStore.@Nullable Result before) {
+        check.restored = true;
         if (before == null) {
             return;
         }
@@ -115,7 +129,7 @@ record DefinitionLoader(
             String id = entry.definition.id();
             if (entry.source == Source.FILE && !services.contains(id)) {
                 localChecks.change(
-                        id, () -> localTables.removeService(id), all -> all.deleteService(id));
+                        () -> localTables.removeService(id), all -> all.deleteService(id));
             }
         }
         for (ServiceDefinition service : files.services()) {
@@ -123,7 +137,6 @@ record DefinitionLoader(
             if (entry == null || entry.source != Source.FILE || !entry.definition.equals(service)) {
                 List<CheckDefinition> checks = CheckIds.ofService(service);
                 localChecks.change(
-                        service.id(),
                         () -> localTables.putService(service, checks, Source.FILE, false, true),
                         all -> all.deleteService(service.id()));
             }
@@ -140,15 +153,11 @@ record DefinitionLoader(
                     && !entry.listed
                     && !wanted.contains(check.id())
                     && !wanted.contains(CheckIds.distinct(check))) {
-                localChecks.change(
-                        check.serviceId(), () -> localTables.removeCheck(check.id()), all -> {});
+                localChecks.change(() -> localTables.removeCheck(check.id()), all -> {});
             }
         }
         for (CheckDefinition check : checks) {
-            localChecks.change(
-                    check.serviceId(),
-                    () -> localTables.putCheck(check, Source.FILE, true),
-                    all -> {});
+            localChecks.change(() -> localTables.putCheck(check, Source.FILE, true), all -> {});
         }
     }
 

@@ -19,12 +19,6 @@ final class LocalCheck {
     /** Part of its service's definition, not added on its own. */
     final boolean listed;
 
-    /**
-     * One writer at a time for its row in the database: held while writing, never together with the
-     * lock of entries inside.
-     */
-    final Object row = new Object();
-
     HealthCheck view;
 
     /** Null before the check runs, and for maintenance, which has nothing to run. */
@@ -42,6 +36,9 @@ final class LocalCheck {
 
     /** False while the state is only what the definition began with. */
     boolean hasResult;
+
+    /** True from the agent's start until the first new result. */
+    boolean restored;
 
     long resultMillis;
     boolean isCritical;
@@ -66,6 +63,7 @@ final class LocalCheck {
         HealthCheck last = old.view;
         view = ServiceMapper.withResult(view, last.status(), last.since(), last.output());
         hasResult = old.hasResult;
+        restored = old.restored;
         resultMillis = old.resultMillis;
         isCritical = old.isCritical;
         criticalSinceNanos = old.criticalSinceNanos;
@@ -98,7 +96,23 @@ final class LocalCheck {
             boolean first,
             boolean newStatus,
             boolean newOutput,
-            boolean rowIsOld) {}
+            boolean rowIsOld) {
+        boolean needsWrite() {
+            return first || newStatus || newOutput || rowIsOld;
+        }
+    }
+
+    /** Returns whether the catalog has a failure that is newer than the restored result. */
+    boolean missedFailure(HealthCheck inCatalog) {
+        Instant since = inCatalog.since();
+        return restored
+                && !definition.type().isEmpty()
+                && isOf(inCatalog.serviceId())
+                && !view.status().equals(HealthCheck.CRITICAL)
+                && !inCatalog.status().equals(HealthCheck.PASSING)
+                && since != null
+                && since.toEpochMilli() > resultMillis;
+    }
 
     /** Takes up a result; null when it comes too late to count. */
     @Nullable Update updateStatus(String status, String output, boolean isReport, Timers timers) {
@@ -111,6 +125,7 @@ final class LocalCheck {
         HealthCheck before = view;
         boolean first = !hasResult;
         hasResult = true;
+        restored = false;
         resultMillis = timers.now().toEpochMilli();
         boolean critical = status.equals(HealthCheck.CRITICAL);
         if (critical && !isCritical) {
@@ -139,11 +154,8 @@ final class LocalCheck {
         return output == null ? view : view.with(c -> c.output = output);
     }
 
-    /** Its row, which is taken for written; null if it was removed. */
-    LocalStore.@Nullable Result resultToStore() {
-        if (removed) {
-            return null;
-        }
+    /** Returns the row for the current result and records its TTL deadline as stored. */
+    LocalStore.Result resultToStore() {
         Duration silence = definition.ttl();
         storedDeadlineMillis =
                 ttl == null || silence == null ? 0 : resultMillis + silence.toMillis();

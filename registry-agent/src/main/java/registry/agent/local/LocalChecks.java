@@ -1,8 +1,9 @@
 package registry.agent.local;
 
+import java.util.concurrent.CompletionStage;
+import java.util.List;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.OptionalLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -17,8 +18,12 @@ import registry.agent.config.AgentConfig.Checks;
 import registry.api.HealthCheck;
 
 /**
- * Carries out changes of the tables: runs this node's checks, and takes what they find to the
- * tables, the database, the aliases and the catalogue. Safe for any thread.
+ * Applies changes of definitions, runs this node's checks, and passes their results to the tables,
+ * the database, the alias checks and the catalog. Thread-safe.
+ *
+ * <p>No method waits for the disk, so results reach the servers even while the disk hangs. Database
+ * writes are submitted under the lock of {@link LocalTables}, which keeps them in the same order as
+ * the changes in memory.
  */
 final class LocalChecks implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(LocalChecks.class);
@@ -34,7 +39,6 @@ final class LocalChecks implements AutoCloseable {
     private final CatalogSync catalogSync;
     private final Timers timers;
     private final RandomGenerator random;
-    private final GroupLocks changing = new GroupLocks();
     private volatile boolean discardOutput;
     private volatile boolean closed;
 
@@ -65,34 +69,39 @@ final class LocalChecks implements AutoCloseable {
     // Changes of definitions
 
     /**
-     * Changes the tables, stops what went, writes it all down with {@code more}, and starts what
-     * came. Answers the mark for {@link LocalStore#syncTo}; empty if there was nothing to change.
+     * Changes the tables, submits the change to the database, stops the removed checks and starts
+     * the new ones.
+     *
+     * @param change called under the lock of the tables; returns null if there is nothing to change
+     * @param serviceRows adds the rows of the changed service, if any
+     * @return the argument for {@link LocalStore#sync}, or null if nothing was changed
      */
-    OptionalLong change(
-            String serviceId,
-            Supplier<LocalTables.@Nullable Swap> change,
-            Consumer<LocalStore.Changes> more) {
-        // The database gets the changes of a service in their order. Others do not wait for its
-        // disk.
-        synchronized (changing.of(LocalTables.group(serviceId))) {
-            return change(change, more);
-        }
-    }
-
-    private OptionalLong change(
-            Supplier<LocalTables.@Nullable Swap> change, Consumer<LocalStore.Changes> more) {
+    @Nullable CompletionStage<Long> change(
+            Supplier<LocalTables.@Nullable Swap> change, Consumer<LocalStore.Changes> serviceRows) {
+        LocalStore.Changes changes = store.changes();
+        serviceRows.accept(changes);
         LocalTables.Swap swap;
+        CompletionStage<Long> submitted;
         synchronized (localTables) {
             swap = change.get();
             if (swap == null) {
-                return OptionalLong.empty();
+                return null;
             }
-            // Else a comparison might send the change, which would then be sent again.
+            // Under the lock, or anti-entropy could send the change first and it would be sent
+            // twice.
             catalogSync.forget(swap.touched());
+            addCheckRows(swap, changes);
+            submitted = changes.submit();
         }
         swap.removed().forEach(this::stop);
-        LocalStore.Changes changes = store.changes();
-        more.accept(changes);
+        swap.created().forEach(this::begin);
+        swap.again().forEach(this::beginAgain);
+        localTables.wakeWatchers();
+        followAliases();
+        return submitted;
+    }
+
+    private static void addCheckRows(LocalTables.Swap swap, LocalStore.Changes changes) {
         for (LocalCheck check : swap.removed()) {
             if (swap.created().stream()
                     .noneMatch(other -> other.id().equalsIgnoreCase(check.id()))) {
@@ -106,17 +115,7 @@ final class LocalChecks implements AutoCloseable {
             } else {
                 changes.deleteCheck(check.id());
             }
-            if (!check.hasResult) {
-                // Also one that a report wrote while an earlier check of this id was removed.
-                changes.deleteResult(check.id());
-            }
         }
-        long mark = changes.write();
-        swap.created().forEach(this::begin);
-        swap.again().forEach(this::beginAgain);
-        localTables.wakeWatchers();
-        followAliases();
-        return OptionalLong.of(mark);
     }
 
     /** Starts looking after a check that is in the tables. */
@@ -193,6 +192,22 @@ final class LocalChecks implements AutoCloseable {
         return updateStatus(check, cut(check, reported), true);
     }
 
+    /**
+     * Restores failures that reached the catalog but not the disk before the last restart, for
+     * example because of a power cut or a hung disk. Otherwise anti-entropy would overwrite them
+     * with the older stored result.
+     */
+    void restoreFailures(List<HealthCheck> inCatalog) {
+        for (HealthCheck known : inCatalog) {
+            LocalCheck check = localTables.checkEntry(known.checkId());
+            if (check != null) {
+                var failure = new CheckResult(known.status(), known.output());
+                update(check, () -> check.missedFailure(known) ? failure : null, true);
+            }
+        }
+        followAliases();
+    }
+
     private boolean updateStatus(LocalCheck check, CheckResult found, boolean isReport) {
         boolean changed = update(check, () -> found, isReport);
         if (changed) {
@@ -202,21 +217,28 @@ final class LocalChecks implements AutoCloseable {
     }
 
     /**
-     * Handles a result. A change of state is registered at once, a change of the output alone
-     * later; an unchanged result only takes a lock.
+     * Applies a result. A new status is sent to the catalog immediately, and new output alone is
+     * sent after {@code check_update_interval}.
      *
-     * @param found is called under the lock of the tables
-     * @return whether it has changed the state or the output
+     * @param found called under the lock of the tables; returns null if there is no result
+     * @return whether the status or the output changed
      */
-    private boolean update(LocalCheck check, Supplier<CheckResult> found, boolean isReport) {
-        LocalCheck.Update update =
-                localTables.with(() -> {
-                    CheckResult result = found.get();
-                    String output = discardOutput ? "" : result.output();
-                    return closed
-                            ? null
-                            : check.updateStatus(result.status(), output, isReport, timers);
-                });
+    private boolean update(
+            LocalCheck check, Supplier<@Nullable CheckResult> found, boolean isReport) {
+        LocalCheck.Update update;
+        synchronized (localTables) {
+            CheckResult result = found.get();
+            if (result == null || closed) {
+                return false;
+            }
+            String output = discardOutput ? "" : result.output();
+            update = check.updateStatus(result.status(), output, isReport, timers);
+            if (update != null && update.needsWrite()) {
+                LocalStore.Changes changes = store.changes();
+                changes.putResult(check.id(), check.resultToStore());
+                changes.submit();
+            }
+        }
         if (update == null) {
             return false;
         }
@@ -226,9 +248,6 @@ final class LocalChecks implements AutoCloseable {
                     update.status(),
                     check.id(),
                     update.first() ? "none" : update.before());
-        }
-        if (update.first() || update.newStatus() || update.newOutput() || update.rowIsOld()) {
-            write(check);
         }
         if (update.newStatus()) {
             catalogSync.sendSoon(check.group());
@@ -261,21 +280,6 @@ final class LocalChecks implements AutoCloseable {
             check.deferredOutput = null;
         }
         catalogSync.sendSoon(check.group());
-    }
-
-    /**
-     * Writes the check's current state, whichever thread changed it, so that the last write has the
-     * last state.
-     */
-    private void write(LocalCheck check) {
-        synchronized (check.row) {
-            LocalStore.Result result = localTables.with(check::resultToStore);
-            if (result != null && !closed) {
-                LocalStore.Changes changes = store.changes();
-                changes.putResult(check.id(), result);
-                changes.write();
-            }
-        }
     }
 
     /** Lets aliases of this node's services see what has changed; aliases of aliases too. */

@@ -1,10 +1,10 @@
 package registry.agent.local;
 
+import java.util.concurrent.CompletionStage;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -114,7 +114,7 @@ public final class LocalState implements AutoCloseable {
     public void start(Definitions files) {
         load(files);
         reapLater();
-        catalogSync.start();
+        catalogSync.start(localChecks::restoreFailures);
     }
 
     /** Looks for services to deregister now and then, from an interval on. */
@@ -312,18 +312,17 @@ public final class LocalState implements AutoCloseable {
             String serviceId,
             Supplier<LocalTables.@Nullable Swap> change,
             Consumer<LocalStore.Changes> more) {
-        OptionalLong mark = localChecks.change(serviceId, change, more);
-        if (mark.isEmpty()) {
+        CompletionStage<Long> submitted = localChecks.change(change, more);
+        if (submitted == null) {
             return false;
         }
         if (!config.node().server()) {
-            // While the servers write it to their log. On a server its own log brings it to the
-            // disk.
-            CompletableFuture.runAsync(
-                    () -> store.syncTo(mark.getAsLong()), Thread::startVirtualThread);
+            // Sync in parallel with the RPC. On a server, syncing the Raft log also syncs this
+            // write.
+            CompletableFuture.runAsync(() -> store.sync(submitted), Thread::startVirtualThread);
         }
         catalogSync.sendNow(LocalTables.group(serviceId));
-        store.syncTo(mark.getAsLong());
+        store.sync(submitted);
         return true;
     }
 
@@ -340,11 +339,18 @@ public final class LocalState implements AutoCloseable {
         if (checks.isEmpty()) {
             throw ApiException.refused("CheckID \"" + checkId + "\" does not have associated TTL");
         }
+        boolean anyChanged = false;
         for (LocalCheck check : checks) {
             boolean changed = localChecks.updateTtl(check, new CheckResult(status, output));
+            anyChanged |= changed;
             if (changed && !serverClient.leader().isEmpty()) {
                 catalogSync.sendNow(check.group());
             }
+        }
+        if (anyChanged) {
+            // An acknowledged update should survive kill -9, but a hung disk must not block the
+            // application's next update.
+            store.flushUnlessStalled();
         }
     }
 
@@ -381,5 +387,6 @@ public final class LocalState implements AutoCloseable {
         localChecks.close();
         catalogSync.close();
         scheduler.awaitStopped(STOP_LIMIT);
+        store.flush();
     }
 }

@@ -1,5 +1,9 @@
 package registry.agent.local;
 
+import registry.api.os.Bytes;
+import java.util.concurrent.CompletionStage;
+import java.util.LinkedHashMap;
+import java.time.Duration;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -25,17 +29,23 @@ import registry.server.storage.NodeStore;
 import registry.server.storage.RowCopies;
 
 /**
- * The agent's own rows in the node's database: the node's ID and what was registered over the API,
- * which are durable, and the last result of each check, of which a power cut may lose the last
- * moments. Safe for any thread.
+ * The agent's rows in the node's database. The node ID and API registrations are synced before they
+ * are acknowledged. Check results are not synced, so a crash can lose the most recent ones.
+ * Thread-safe.
  *
- * <p>The first letter of a key is the kind of row; IDs are in lower case, because they are compared
- * so: {@code n} node ID, {@code s/ID} service, {@code c/ID} check, {@code r/ID} result, {@code
- * w/ID} what the handler of a watch has seen.
+ * <p>The first letter of a key is the type of the row: {@code n} node ID, {@code s/ID} service,
+ * {@code c/ID} check, {@code r/ID} last result of a check, {@code w/ID} last result passed to a
+ * watch handler, {@code l} marker for lost results. IDs are case-insensitive and stored in lower
+ * case.
  */
 public final class LocalStore implements WatchStore {
     private static final Logger log = LoggerFactory.getLogger(LocalStore.class);
     private static final byte[] NODE_ID = {'n'};
+    private static final String RESULTS_LOST = "l";
+
+    /** The age at which an unfinished write is no longer waited for by a TTL update. */
+    private static final Duration STALL_TIMEOUT = Duration.ofMillis(500);
+
     private static final List<String> STATUSES =
             List.of(HealthCheck.PASSING, HealthCheck.WARNING, HealthCheck.CRITICAL);
 
@@ -64,13 +74,20 @@ public final class LocalStore implements WatchStore {
         }
     }
 
-    /** All that was stored; results by lower-case check id. */
+    /**
+     * The stored services, checks and results.
+     *
+     * @param results by lower-case check ID
+     * @param resultsLost whether the database was repaired since the last start
+     */
     record Stored(
             List<ServiceDefinition> services,
             List<CheckDefinition> checks,
-            Map<String, Result> results) {}
+            Map<String, Result> results,
+            boolean resultsLost) {}
 
     private final NodeStore store;
+    private final WriteBehindBuffer buffer = new WriteBehindBuffer(this::write);
 
     public LocalStore(NodeStore store) {
         this.store = store;
@@ -102,7 +119,15 @@ public final class LocalStore implements WatchStore {
         Changes changes = changes();
         services.forEach(changes::putService);
         checks.forEach(changes::putCheck);
-        syncTo(changes.write());
+        sync(changes.submit());
+    }
+
+    /**
+     * Records that this database replaces a damaged one whose check results are lost. The marker is
+     * durable when this method returns.
+     */
+    public void markResultsLost() {
+        store.put(NodeStore.LOCAL, utf8(RESULTS_LOST), Bytes.NONE, true);
     }
 
     /** The node id in copies of rows, when the database can't be read; empty when there is none. */
@@ -116,6 +141,7 @@ public final class LocalStore implements WatchStore {
     }
 
     Stored load() {
+        flush();
         List<ServiceDefinition> services = new ArrayList<>();
         List<CheckDefinition> checks = new ArrayList<>();
         Map<String, Result> results = new HashMap<>();
@@ -135,7 +161,8 @@ public final class LocalStore implements WatchStore {
                     }
                 });
         store.copies().keepOnly(NodeStore.LOCAL, copied);
-        return new Stored(services, checks, results);
+        boolean resultsLost = store.get(NodeStore.LOCAL, utf8(RESULTS_LOST)) != null;
+        return new Stored(services, checks, results, resultsLost);
     }
 
     private static <T> void readInto(List<T> list, byte[] value, Class<T> type, String id) {
@@ -154,21 +181,31 @@ public final class LocalStore implements WatchStore {
         return new Changes();
     }
 
-    /** Returns when the changes of that mark, and all before, will survive a power cut. */
-    void syncTo(long mark) {
-        store.syncTo(mark);
+    /** Blocks until the result of {@link Changes#submit} and all earlier changes are durable. */
+    void sync(CompletionStage<Long> submitted) {
+        store.syncTo(submitted.toCompletableFuture().join());
+    }
+
+    /** Blocks until all submitted changes would survive a crash of this process. */
+    void flush() {
+        buffer.flush();
+    }
+
+    /** Like {@link #flush}, but gives up if the disk is stalled. */
+    void flushUnlessStalled() {
+        buffer.flushUnlessStalled(STALL_TIMEOUT);
     }
 
     @Override
     public @Nullable String seen(String watch) {
-        byte[] value = store.get(NodeStore.LOCAL, key('w', watch));
+        byte[] value = store.get(NodeStore.LOCAL, utf8(key('w', watch)));
         return value == null ? null : new String(value, StandardCharsets.UTF_8);
     }
 
     @Override
     public void saveSeen(String watch, String seen) {
         byte[] value = seen.getBytes(StandardCharsets.UTF_8);
-        store.put(NodeStore.LOCAL, key('w', watch), value, false);
+        store.put(NodeStore.LOCAL, utf8(key('w', watch)), value, false);
     }
 
     @Override
@@ -179,78 +216,88 @@ public final class LocalStore implements WatchStore {
                 new byte[] {'w', '/'},
                 (key, value) -> {
                     if (!watches.contains(id(key))) {
-                        changes.put(key, null);
+                        changes.rows.put(key('w', id(key)), null);
                     }
                 });
-        changes.write();
+        changes.submit();
+        flush();
     }
 
-    /** Changes in the making; nothing of them is visible before {@link #write}. */
+    /** A set of changes that is written atomically. No method blocks. Not thread-safe. */
     final class Changes {
-        private record Row(byte[] key, byte @Nullable [] value) {}
+        /** New values by key. A null value deletes the row. */
+        private final Map<String, byte @Nullable []> rows = new LinkedHashMap<>();
 
-        private final List<Row> rows = new ArrayList<>();
-
-        /** Its checks have rows of their own. */
+        /** Stores a service without its checks, which have their own rows. */
         void putService(ServiceDefinition service) {
             ObjectNode json = Json.mapper().valueToTree(service);
             json.putArray("Checks");
-            putChanged(key('s', service.id()), Json.write(json));
+            rows.put(key('s', service.id()), Json.write(json));
         }
 
         void deleteService(String id) {
-            put(key('s', id), null);
+            rows.put(key('s', id), null);
         }
 
         void putCheck(CheckDefinition check) {
-            putChanged(key('c', check.id()), Json.write(check));
+            rows.put(key('c', check.id()), Json.write(check));
         }
 
         void deleteCheck(String id) {
-            put(key('c', id), null);
+            rows.put(key('c', id), null);
         }
 
         void putResult(String checkId, Result result) {
-            put(key('r', checkId), result.toRow());
+            rows.put(key('r', checkId), result.toRow());
         }
 
         void deleteResult(String checkId) {
-            put(key('r', checkId), null);
+            rows.put(key('r', checkId), null);
         }
 
-        /** Writes all of it at once, not yet durable; answers the mark for {@link #syncTo}. */
-        long write() {
-            if (!rows.isEmpty()) {
-                ColumnFamilyHandle family = store.family(NodeStore.LOCAL);
-                store.write(
-                        batch -> {
-                            for (Row row : rows) {
-                                if (row.value == null) {
-                                    batch.delete(family, row.key);
-                                } else {
-                                    batch.put(family, row.key, row.value);
-                                }
+        void clearResultsLost() {
+            rows.put(RESULTS_LOST, null);
+        }
+
+        /**
+         * Queues the changes behind all earlier ones. Pass the result to {@link #sync} to wait
+         * until they are durable.
+         */
+        CompletionStage<Long> submit() {
+            return buffer.submit(rows);
+        }
+    }
+
+    /** Writes a batch without syncing it and returns the database's sequence number. */
+    private long write(Map<String, byte @Nullable []> rows) {
+        // Services often register the same definition again. Skipping it saves an fsync.
+        rows.entrySet().removeIf(row -> isStoredDefinition(utf8(row.getKey()), row.getValue()));
+        if (!rows.isEmpty()) {
+            ColumnFamilyHandle family = store.family(NodeStore.LOCAL);
+            store.write(
+                    batch -> {
+                        for (var row : rows.entrySet()) {
+                            if (row.getValue() == null) {
+                                batch.delete(family, utf8(row.getKey()));
+                            } else {
+                                batch.put(family, utf8(row.getKey()), row.getValue());
                             }
-                        },
-                        false);
-                rows.stream()
-                        .filter(row -> isCopied(row.key))
-                        .forEach(row -> store.copies().keep(NodeStore.LOCAL, row.key, row.value));
-            }
-            return store.mark();
+                        }
+                    },
+                    false);
+            rows.forEach((key, value) -> {
+                if (isCopied(utf8(key))) {
+                    store.copies().keep(NodeStore.LOCAL, utf8(key), value);
+                }
+            });
         }
+        return store.mark();
+    }
 
-        /** A service that registers itself at each of its starts has seldom changed. */
-        private void putChanged(byte[] key, byte[] value) {
-            if (!Arrays.equals(store.get(NodeStore.LOCAL, key), value)) {
-                put(key, value);
-            }
-        }
-
-        /** A null value deletes the row. */
-        private void put(byte[] key, byte @Nullable [] value) {
-            rows.add(new Row(key, value));
-        }
+    private boolean isStoredDefinition(byte[] key, byte @Nullable [] value) {
+        return value != null
+                && isCopied(key)
+                && Arrays.equals(store.get(NodeStore.LOCAL, key), value);
     }
 
     /** Whether a copy of the row is kept outside of the database. */
@@ -258,8 +305,12 @@ public final class LocalStore implements WatchStore {
         return key[0] == 's' || key[0] == 'c' || Arrays.equals(key, NODE_ID);
     }
 
-    private static byte[] key(char kind, String id) {
-        return (kind + "/" + id.toLowerCase(Locale.ROOT)).getBytes(StandardCharsets.UTF_8);
+    private static String key(char kind, String id) {
+        return kind + "/" + id.toLowerCase(Locale.ROOT);
+    }
+
+    private static byte[] utf8(String key) {
+        return key.getBytes(StandardCharsets.UTF_8);
     }
 
     private static String id(byte[] key) {

@@ -55,7 +55,8 @@ public final class SnapshotSchedule implements Metrics.Gauges, AutoCloseable {
     }
 
     public void start() {
-        thread = Thread.ofVirtual().name("snapshot-agent").start(this::run);
+        // A platform thread, because it blocks on the disk (see DiskIo).
+        thread = Thread.ofPlatform().daemon().name("snapshot-agent").start(this::run);
     }
 
     private void run() {

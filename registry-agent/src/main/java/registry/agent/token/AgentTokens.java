@@ -1,5 +1,6 @@
 package registry.agent.token;
 
+import registry.api.os.DiskIo;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -88,9 +89,9 @@ public final class AgentTokens {
     public void setNeeded(boolean needed) {
         try {
             if (needed) {
-                Files.write(mark, new byte[0]);
+                DiskIo.run(() -> Files.write(mark, new byte[0]));
             } else {
-                Files.deleteIfExists(mark);
+                DiskIo.run(() -> Files.deleteIfExists(mark));
             }
         } catch (IOException e) {
             log.warn("can't keep whether access control is on: file={}", mark, e);

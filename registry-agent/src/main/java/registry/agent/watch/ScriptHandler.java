@@ -1,5 +1,6 @@
 package registry.agent.watch;
 
+import registry.api.os.DiskIo;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -34,7 +35,7 @@ public record ScriptHandler(List<String> command, @Nullable Consumer<String> out
     @Override
     public boolean handle(long index, JsonNode result) throws IOException, InterruptedException {
         List<String> words = new ArrayList<>(command);
-        words.set(0, ScriptCheck.resolve(words.getFirst()));
+        words.set(0, DiskIo.call(() -> ScriptCheck.resolve(words.getFirst())));
         ProcessBuilder builder = HostEnvironment.restore(new ProcessBuilder(words));
         builder.environment().put("CONSUL_INDEX", Long.toUnsignedString(index));
         if (output == null) {
@@ -42,7 +43,7 @@ public record ScriptHandler(List<String> command, @Nullable Consumer<String> out
         } else {
             builder.redirectErrorStream(true);
         }
-        Process process = builder.start();
+        Process process = DiskIo.call(builder::start);
         try {
             var written = new OutputTail(MAX_OUTPUT);
             Thread reader = written.read(process.getInputStream());

@@ -535,6 +535,59 @@ class LocalStateTest {
     }
 
     @Test
+    void ttlChecksStartCriticalAfterADatabaseRepair() throws Exception {
+        Definitions files = files(Checks.ttl("from-file", TTL, "passing"));
+        open(files);
+        state.addCheck(Checks.ttl("from-api", TTL, "passing"));
+        local.store.markResultsLost();
+
+        for (int restart = 0; restart < 2; restart++) {
+            open(files);
+            assertThat(state.checks().values())
+                    .hasSize(2)
+                    .allMatch(check -> check.status().equals("critical"))
+                    .allMatch(check -> check.output().contains("database was repaired"));
+        }
+
+        state.updateTtl("from-api", "passing", "");
+        open(files);
+        assertThat(status("from-api")).isEqualTo("passing");
+    }
+
+    @Test
+    void restoresAFailureThatReachedTheCatalogButNotTheDisk() throws Exception {
+        add(service("web", "web", ttl("beat")));
+        state.addCheck(Checks.alias("alias", "", "web"));
+        state.updateTtl("beat", "passing", "");
+        LocalStore.Result passing = local.store.load().results().get("beat");
+        timers.advance(Duration.ofSeconds(1));
+        state.updateTtl("beat", "critical", "out of memory");
+        LocalStore.Changes lostWrite = local.store.changes();
+        lostWrite.putResult("beat", passing);
+        lostWrite.submit();
+
+        open(NOTHING);
+
+        await().until(() ->
+                status("beat").equals("critical") && status("alias").equals("critical"));
+        assertThat(servers.checks("n1").get("beat").output()).isEqualTo("out of memory");
+    }
+
+    @Test
+    void keepsAStoredRecoveryThatIsNewerThanTheFailureInTheCatalog() throws Exception {
+        add(service("web", "web", ttl("beat")));
+        state.updateTtl("beat", "warning", "");
+        servers.down();
+        timers.advance(Duration.ofSeconds(1));
+        state.updateTtl("beat", "passing", "");
+
+        open(NOTHING);
+        servers.up();
+
+        await().until(() -> servers.status("n1", "beat").equals("passing"));
+    }
+
+    @Test
     void removedOnesDoNotComeBack() throws Exception {
         add(service("web", "web", Checks.ttl("a", TTL)));
         add(service("db", "db", Checks.ttl("b", TTL)));

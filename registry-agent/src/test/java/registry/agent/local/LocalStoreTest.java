@@ -55,14 +55,14 @@ class LocalStoreTest {
     private long write(CheckDefinition check) {
         LocalStore.Changes changes = store.changes();
         changes.putCheck(check);
-        return changes.write();
+        return changes.submit().toCompletableFuture().join();
     }
 
     @Test
     void resultsComeBackAsTheyWere() {
         LocalStore.Changes changes = store.changes();
         changes.putResult("Web", new LocalStore.Result("warning", "é\n", 12, 34));
-        changes.write();
+        changes.submit();
 
         assertThat(store.load().results())
                 .containsOnlyKeys("web")
@@ -75,7 +75,7 @@ class LocalStoreTest {
         store.adopt(List.of(service("web"), service("gone")), List.of(check("alive", "web", 60)));
         LocalStore.Changes changes = store.changes();
         changes.deleteService("gone");
-        changes.write();
+        store.sync(changes.submit());
         List<RowCopies.Row> copies = new RowCopies(dir).read();
         assertThat(LocalStore.nodeId(copies)).isEqualTo(id);
         try (NodeStore fresh = NodeStore.open(other)) {

@@ -3,7 +3,6 @@ package registry.server.raft;
 import com.alipay.sofa.jraft.NodeManager;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.closure.ReadIndexClosure;
-import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.error.RaftError;
@@ -66,7 +65,7 @@ public final class JraftConsensus implements AutoCloseable {
     private final JraftStateMachine machine;
     private final SnapshotPolicy snapshotPolicy;
     private final PeerId self;
-    private final NodeImpl node;
+    private final RaftNode node;
     private final RaftMembers members;
     private final ExecutorService snapshotThread =
             Executors.newSingleThreadExecutor(
@@ -108,7 +107,7 @@ public final class JraftConsensus implements AutoCloseable {
         this.store = disk.log();
         this.snapshots = disk.snapshots();
         this.self = new PeerId(disk.raftId(), NO_PORT);
-        this.node = new NodeImpl(EngineOptions.GROUP, self);
+        this.node = new RaftNode(EngineOptions.GROUP, self);
         this.members = new RaftMembers(config, node, self, parts, listener);
         this.snapshotPolicy =
                 new SnapshotPolicy(config.options().raftSnapshotBytes(), this::askSnapshot);

@@ -2,7 +2,6 @@ package registry.server.raft;
 
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.conf.Configuration;
-import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.entity.LogEntry;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.error.RaftError;
@@ -30,7 +29,7 @@ import registry.server.raft.Consensus.Peer;
 /** The voters and learners of a group as one of them sees them, and how the leader changes them. */
 public record RaftMembers(
         ServerConfig config,
-        NodeImpl node,
+        RaftNode node,
         PeerId self,
         JraftServices parts,
         RaftListener listener) {
@@ -45,14 +44,14 @@ public record RaftMembers(
 
     /** Raft ID of the leader as this server knows it; empty while there is none. */
     public String leaderId() {
-        PeerId leader = node.getLeaderId();
+        PeerId leader = node.knownLeader();
         return leader == null || leader.isEmpty() ? "" : leader.getIp();
     }
 
     /** By Raft ID, without addresses. */
     public List<Peer> peers() {
         String leader = leaderId();
-        Configuration now = node.getCurrentConf();
+        Configuration now = node.knownConfiguration();
         List<Peer> peers = new ArrayList<>();
         if (now != null) {
             for (PeerId voter : now.getPeers()) {

@@ -1,5 +1,6 @@
 package registry.server.storage;
 
+import registry.api.os.DiskIo;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -12,10 +13,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.BiConsumer;
@@ -62,7 +59,6 @@ public class NodeStore implements AutoCloseable {
     /** An empty row: writing it syncs everything written before. */
     private static final byte[] SYNC_ROW = utf8("sync");
 
-    private static final int WRITERS = 16;
     private static final long CACHE_BYTES = 4 << 20;
     private static final long LOG_MEMTABLE_BYTES = 4 << 20;
     private static final long SMALL_MEMTABLE_BYTES = 1 << 20;
@@ -90,20 +86,9 @@ public class NodeStore implements AutoCloseable {
 
     private boolean closed;
 
-    /** Write for virtual threads. Several, since writes that come together share a sync. */
-    private final ThreadPoolExecutor writers =
-            new ThreadPoolExecutor(
-                    WRITERS,
-                    WRITERS,
-                    10,
-                    TimeUnit.SECONDS,
-                    new LinkedBlockingQueue<>(),
-                    Thread.ofPlatform().name("database-writer").daemon().factory());
-
     /** Extended only by tests, which replace the disk below {@link #commit}. */
     NodeStore(DataDirectory directory) throws IOException {
         this.directory = directory;
-        writers.allowCoreThreadTimeOut(true);
         Path database = directory.database();
         List<ColumnFamilyDescriptor> descriptors = new ArrayList<>();
         for (String name : FAMILIES) {
@@ -284,40 +269,14 @@ public class NodeStore implements AutoCloseable {
         try {
             long before = db.getLatestSequenceNumber();
             WriteOptions how = sync ? synced : unsynced;
-            if (Thread.currentThread().isVirtual()) {
-                writeElsewhere(how, batch);
-            } else {
-                db.write(how, batch);
-            }
+            DiskIo.run(() -> db.write(how, batch));
             if (sync) {
-                syncedSequence.reached(before + batch.count());
+                DiskIo.run(() -> syncedSequence.reached(before + batch.count()));
             }
         } catch (IOException e) {
             throw new RocksDBException(e.toString());
         } finally {
             life.readLock().unlock();
-        }
-    }
-
-    /**
-     * A write waits for the disk inside RocksDB, also for the synced one of another thread. There a
-     * virtual thread would keep its carrier, and two of them hold up all others of two cores.
-     */
-    private void writeElsewhere(WriteOptions how, WriteBatch batch) throws RocksDBException {
-        var write =
-                CompletableFuture.supplyAsync(
-                        () -> {
-                            try {
-                                db.write(how, batch);
-                                return null;
-                            } catch (RocksDBException e) {
-                                return e;
-                            }
-                        },
-                        writers);
-        RocksDBException failure = write.join();
-        if (failure != null) {
-            throw failure;
         }
     }
 
@@ -377,7 +336,8 @@ public class NodeStore implements AutoCloseable {
     public byte @Nullable [] get(String family, byte[] key) {
         enter();
         try {
-            return db.get(family(family), key);
+            return DiskIo.<byte @Nullable [], RocksDBException>call(
+                    () -> db.get(family(family), key));
         } catch (RocksDBException e) {
             throw halt("read", e);
         } finally {
@@ -441,7 +401,6 @@ public class NodeStore implements AutoCloseable {
         } finally {
             life.writeLock().unlock();
         }
-        writers.close();
         families.values().forEach(ColumnFamilyHandle::close);
         db.close();
         closeOptions();

@@ -1,5 +1,6 @@
 package registry.agent.http.cluster;
 
+import registry.api.os.DiskIo;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -63,13 +64,14 @@ final class SnapshotRoutes {
         var restore = new Restore(reads.servers(request));
         // Whoever may not do it is refused before he sends an archive.
         restore.drop();
-        Path file = begin();
+        Path file = DiskIo.call(this::begin);
         String report;
         try {
-            receive(request.upload(), file);
-            report = translate(file);
+            InputStream upload = request.upload();
+            DiskIo.run(() -> receive(upload, file));
+            report = DiskIo.call(() -> translate(file));
             if (report.isEmpty()) {
-                verify(file);
+                DiskIo.run(() -> verify(file));
             }
             try (InputStream in = Files.newInputStream(file)) {
                 restore.run(in);
@@ -103,7 +105,7 @@ final class SnapshotRoutes {
 
     private static void deleteQuietly(Path file) {
         try {
-            Files.deleteIfExists(file);
+            DiskIo.run(() -> Files.deleteIfExists(file));
         } catch (IOException e) {
             LOG.warn("not deleted: {}", DurableFiles.explain(e));
         }
