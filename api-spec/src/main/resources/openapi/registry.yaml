@@ -10,6 +10,7 @@ info:
     A path parameter at the end of a path may contain slashes. Bodies are JSON whatever their Content-Type says; names in
     them are matched in any case, unknown ones are refused. Errors are plain text. HEAD is answered 405, OPTIONS 200 with
     an Allow header, on every path. docs/http-api.md tells what holds for all requests.
+    A name, value or parameter that exceeds a limit listed there is rejected with 400.
 servers:
   - url: http://127.0.0.1:8500
 tags:

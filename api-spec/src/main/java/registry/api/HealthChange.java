@@ -1,6 +1,7 @@
 package registry.api;
 
 import java.time.Instant;
+import registry.api.os.Strings;
 
 /**
  * A change in the health of the cluster: of a check, or of a service instance that was registered
@@ -28,6 +29,6 @@ public record HealthChange(
     /** As much of an output as a history keeps: the first line, at most 256 characters. */
     public static String firstLine(String output) {
         String line = output.lines().findFirst().orElse("");
-        return line.length() <= MAX_OUTPUT ? line : line.substring(0, MAX_OUTPUT);
+        return Strings.truncate(line, MAX_OUTPUT);
     }
 }

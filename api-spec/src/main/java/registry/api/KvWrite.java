@@ -20,6 +20,10 @@ public record KvWrite(
         UNLOCK,
         DELETE,
         DELETE_CAS,
-        DELETE_TREE
+        DELETE_TREE;
+
+        public boolean isDelete() {
+            return this == DELETE || this == DELETE_CAS || this == DELETE_TREE;
+        }
     }
 }

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.databind.annotation.JsonDeserialize;
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.Unsigned;
@@ -59,15 +60,27 @@ public record Txn(List<Op> ops) {
             String session) {}
 
     /** What is done with a node; verbs that compare do so with its ModifyIndex. */
-    public record OfNode(String verb, Node node) {}
+    public record OfNode(String verb, Node node) {
+        public OfNode {
+            Objects.requireNonNull(node, "Node is missing");
+        }
+    }
 
     /**
      * What is done with an instance; verbs that compare do so with its ModifyIndex.
      *
      * @param node the name of the node that carries it
      */
-    public record OfService(String verb, String node, NodeService service) {}
+    public record OfService(String verb, String node, NodeService service) {
+        public OfService {
+            Objects.requireNonNull(service, "Service is missing");
+        }
+    }
 
     /** What is done with a check; verbs that compare do so with its ModifyIndex. */
-    public record OfCheck(String verb, HealthCheck check) {}
+    public record OfCheck(String verb, HealthCheck check) {
+        public OfCheck {
+            Objects.requireNonNull(check, "Check is missing");
+        }
+    }
 }

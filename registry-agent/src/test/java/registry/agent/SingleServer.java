@@ -10,6 +10,7 @@ import registry.api.AutopilotConfig;
 import registry.server.Server;
 import registry.server.cluster.ClusterConsensus;
 import registry.server.config.AclConfig;
+import registry.server.config.BodyLimits;
 import registry.server.config.ServerConfig;
 import registry.server.leader.Members;
 import registry.server.raft.Consensus;
@@ -44,6 +45,7 @@ public final class SingleServer implements AutoCloseable {
                                 Duration.ofHours(72)),
                         Duration.ofHours(72),
                         acl,
+                        BodyLimits.DEFAULT,
                         definition -> "");
         server =
                 new Server(

@@ -1,6 +1,5 @@
 package registry.server;
 
-import registry.server.rpc.Freshness;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -34,6 +33,7 @@ import registry.server.leader.LeaderLoop;
 import registry.server.leader.LeaderLoop.Duty;
 import registry.server.leader.Members;
 import registry.server.leader.NodeTokenBinder;
+import registry.server.leader.RepeatedTagsLimit;
 import registry.server.leader.SerfHealthReconciler;
 import registry.server.operator.Autopilot;
 import registry.server.operator.OperatorEndpoint;
@@ -43,9 +43,12 @@ import registry.server.raft.StateMachine;
 import registry.server.rpc.Answer;
 import registry.server.rpc.BlockingReads;
 import registry.server.rpc.CurrentToken;
+import registry.server.rpc.FieldLimits;
+import registry.server.rpc.Freshness;
 import registry.server.rpc.Handlers;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
+import registry.server.rpc.RequestLimits;
 import registry.server.rpc.ServerClient;
 import registry.server.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
@@ -80,9 +83,14 @@ public final class Server implements ServerClient, AutoCloseable {
     private final BlockingReads blockingReads;
     private final LeaderLoop leader;
     private final HealthSummaryEndpoint judgements;
-    private final Handlers handlers = new Handlers();
+    private final Handlers handlers;
     private final AccessControl access;
+
+    /** Proposes the commands of the leader's duties, of restores and of ACL replication. */
     private final Proposer proposer;
+
+    /** Proposes the commands of new requests, which must be within the {@link FieldLimits}. */
+    private final Proposer requestProposer;
 
     /** Null in a datacenter with tokens of its own. */
     private volatile @Nullable TokenCopier copier;
@@ -124,9 +132,10 @@ public final class Server implements ServerClient, AutoCloseable {
         this.consensus = consensus.apply(fsm);
         var log = new LogProposer(this.consensus, fsm, System::currentTimeMillis);
         proposer = waking(new GrowthLimit(log, store, this.consensus, members, heap));
+        requestProposer = FieldLimits.enforcedOn(new RepeatedTagsLimit(proposer, store));
+        handlers = new Handlers(new RequestLimits(config.limits()));
         var rules = new RegistrationRules(config.datacenter(), config.typeOf());
-        var catalog = new CatalogEndpoint(proposer, rules);
-        handlers.add(CatalogEndpoint.ROUTES, catalog);
+        handlers.add(CatalogEndpoint.ROUTES, new CatalogEndpoint(requestProposer, rules));
         handlers.add(
                 SnapshotEndpoint.ROUTES,
                 new SnapshotEndpoint(
@@ -144,7 +153,7 @@ public final class Server implements ServerClient, AutoCloseable {
                         InstantSource.system());
         var operator =
                 new OperatorEndpoint(
-                        proposer, this.consensus, members, autopilot, config.datacenter());
+                        requestProposer, this.consensus, members, autopilot, config.datacenter());
         handlers.add(OperatorEndpoint.ROUTES, operator)
                 .add(List.of(OperatorEndpoint.SERVERS), operator);
         judgements =
@@ -162,7 +171,7 @@ public final class Server implements ServerClient, AutoCloseable {
         var reconciler =
                 new SerfHealthReconciler(
                         store,
-                        catalog,
+                        new CatalogEndpoint(proposer, rules),
                         members,
                         config.nodeName(),
                         config.reconnectTimeout(),
@@ -192,18 +201,26 @@ public final class Server implements ServerClient, AutoCloseable {
     /** The endpoints that nothing else here needs. */
     private void registerOthers(ServerConfig config, Members members, RegistrationRules rules) {
         boolean listsKeys = config.acl().keyListPolicy();
-        handlers.add(KvEndpoint.ROUTES, new KvEndpoint(proposer, listsKeys));
+        handlers.add(KvEndpoint.ROUTES, new KvEndpoint(requestProposer, listsKeys));
         handlers.add(HealthEndpoint.ROUTES, new HealthEndpoint());
         handlers.add(
                 SessionEndpoint.ROUTES,
-                new SessionEndpoint(proposer, config.options().sessionTtlMin()));
+                new SessionEndpoint(requestProposer, config.options().sessionTtlMin()));
         handlers.add(
-                QueryEndpoint.ROUTES, new QueryEndpoint(proposer, consensus, config.datacenter()));
-        handlers.add(TxnEndpoint.ROUTES, new TxnEndpoint(proposer, consensus, rules, listsKeys));
+                QueryEndpoint.ROUTES,
+                new QueryEndpoint(requestProposer, consensus, config.datacenter()));
+        handlers.add(
+                TxnEndpoint.ROUTES,
+                new TxnEndpoint(
+                        requestProposer,
+                        consensus,
+                        rules,
+                        new RequestLimits(config.limits()),
+                        listsKeys));
         handlers.add(
                 AclEndpoint.ROUTES,
                 new AclEndpoint(
-                        proposer,
+                        requestProposer,
                         config.acl(),
                         tokens(config, members),
                         config.dataDir(),

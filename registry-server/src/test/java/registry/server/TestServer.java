@@ -23,6 +23,7 @@ import registry.api.Session;
 import registry.api.json.Json;
 import registry.server.acl.TokenResolver;
 import registry.server.config.AclConfig;
+import registry.server.config.BodyLimits;
 import registry.server.config.ServerConfig;
 import registry.server.leader.Members;
 import registry.server.raft.LocalConsensus;
@@ -132,6 +133,7 @@ public final class TestServer implements AutoCloseable {
                                 Duration.ofHours(72)),
                         RECONNECT_TIMEOUT,
                         acl,
+                        BodyLimits.DEFAULT,
                         definition -> definition.tcp() == null ? "" : "tcp");
         var made = new LocalConsensus[1];
         var into = LocalConsensus.into(made);

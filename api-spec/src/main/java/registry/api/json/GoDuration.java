@@ -1,7 +1,7 @@
 package registry.api.json;
 
 import java.math.BigDecimal;
-import java.math.RoundingMode;
+import java.math.BigInteger;
 import java.time.Duration;
 import java.util.Map;
 import java.util.regex.Matcher;
@@ -60,12 +60,12 @@ public final class GoDuration {
                             .formatted(
                                     rest.matches("[0-9.]+") ? "missing unit in" : "invalid", text));
         }
-        if (nanos.compareTo(BigDecimal.valueOf(Long.MAX_VALUE)) > 0) {
+        BigInteger whole = (negative ? nanos.negate() : nanos).toBigInteger();
+        if (whole.bitLength() >= Long.SIZE) {
             throw new IllegalArgumentException(
                     "invalid duration \"" + text + "\", expected at most 292 years");
         }
-        long whole = nanos.setScale(0, RoundingMode.DOWN).longValueExact();
-        return Duration.ofNanos(negative ? -whole : whole);
+        return Duration.ofNanos(whole.longValue());
     }
 
     /** The text as Go prints it: {@code "1m30s"}, {@code "200ms"}, {@code "0s"}. */
@@ -73,18 +73,19 @@ public final class GoDuration {
         if (duration.isZero()) {
             return "0s";
         }
-        long nanos = Math.abs(duration.toNanos());
         String sign = duration.isNegative() ? "-" : "";
-        if (nanos > 0 && nanos < 1_000_000_000) {
+        Duration length = duration.abs();
+        if (length.toSeconds() == 0) {
+            long nanos = length.toNanos();
             String unit = nanos < 1_000 ? "ns" : nanos < 1_000_000 ? "µs" : "ms";
             return sign + decimal(nanos, UNITS.getOrDefault(unit, 1L)) + unit;
         }
-        long hours = nanos / 3_600_000_000_000L;
-        long minutes = nanos / 60_000_000_000L;
+        long hours = length.toHours();
+        long minutes = length.toMinutes();
         return sign
                 + (hours > 0 ? hours + "h" : "")
                 + (minutes > 0 ? minutes % 60 + "m" : "")
-                + decimal(nanos % 60_000_000_000L, 1_000_000_000)
+                + decimal(length.minusMinutes(minutes).toNanos(), 1_000_000_000)
                 + "s";
     }
 

@@ -9,7 +9,9 @@ public final class LogLimit {
     private static final int MAX_LINES = 1_000;
 
     private final long intervalNanos;
-    private final Map<String, Long> last = new HashMap<>();
+
+    /** When each line was last logged, by its hash: a client may control the line's length. */
+    private final Map<Integer, Long> last = new HashMap<>();
 
     public LogLimit(Duration interval) {
         intervalNanos = interval.toNanos();
@@ -21,6 +23,6 @@ public final class LogLimit {
     public synchronized boolean allows(String line) {
         long now = System.nanoTime();
         last.values().removeIf(before -> now - before >= intervalNanos);
-        return last.size() < MAX_LINES && last.putIfAbsent(line, now) == null;
+        return last.size() < MAX_LINES && last.putIfAbsent(line.hashCode(), now) == null;
     }
 }

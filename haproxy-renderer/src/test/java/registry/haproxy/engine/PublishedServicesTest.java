@@ -80,6 +80,12 @@ class PublishedServicesTest {
         assertThat(served.leftOut()).containsExactly("A: its host is that of web:a");
     }
 
+    /** Imported data is not subject to the registry's limits. */
+    @Test
+    void oversizedServiceNameDoesNotBlockOtherServices() {
+        assertThat(list("a".repeat(60_000), "shop")).containsExactly("web:shop");
+    }
+
     @Test
     void oneThatHaproxyRefusesDoesNotKeepTheOthersOut() {
         assertThat(list("a", "b", "s", "taken", "z"))

@@ -22,8 +22,10 @@ import registry.api.net.HostPort;
 import registry.api.net.IpNetwork;
 import registry.api.tls.TlsFiles;
 import registry.server.config.AclConfig;
+import registry.server.config.BodyLimits;
 import registry.server.config.ServerConfig;
 import registry.server.encryption.Keyring;
+import registry.server.rpc.RequestLimits;
 import registry.server.transport.TransportTls;
 
 /**
@@ -63,6 +65,7 @@ public record AgentConfig(
                 server,
                 gossip.reconnectTimeout,
                 wan.primary.isEmpty() ? own : own.withoutManagement(),
+                http.limits.requests().bodies(),
                 CheckKind::typeOf);
     }
 
@@ -236,7 +239,11 @@ public record AgentConfig(
 
     /** {@code limits}; sizes in bytes. */
     public record Limits(
-            int httpMaxConnsPerClient, int kvMaxValueSize, int txnMaxReqLen, int jsonMaxBodySize) {}
+            int httpMaxConnsPerClient, int kvMaxValueSize, int txnMaxReqLen, int jsonMaxBodySize) {
+        public RequestLimits requests() {
+            return new RequestLimits(new BodyLimits(kvMaxValueSize, txnMaxReqLen, jsonMaxBodySize));
+        }
+    }
 
     public record Definitions(
             List<ServiceDefinition> services,

@@ -11,6 +11,7 @@ import registry.api.ServiceAddress;
 import registry.api.Weights;
 import registry.api.net.IpText;
 import registry.server.catalog.Metadata;
+import registry.server.rpc.FieldLimits;
 
 /**
  * What makes a service or a check wrong by itself, in the order and with the texts of Consul's API.
@@ -23,8 +24,8 @@ public final class DefinitionRules {
 
     public static final String TOO_MANY_CHECKS = "A service is limited to 128 checks";
 
-    public static final int MAX_TAGS = 128;
-    public static final String TOO_MANY_TAGS = "A service is limited to 128 tags";
+    public static final int MAX_TAGS = FieldLimits.MAX_ELEMENTS;
+    public static final String TOO_MANY_TAGS = "A service is limited to " + MAX_TAGS + " tags";
 
     private static final int MAX_NAME = 255;
     private static final Pattern DNS_LABEL = Pattern.compile("[a-zA-Z0-9-]{1,63}");

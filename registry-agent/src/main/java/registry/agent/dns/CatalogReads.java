@@ -23,6 +23,8 @@ import registry.api.ServiceEntry;
 import registry.api.json.GoDuration;
 import registry.api.json.Json;
 import registry.api.net.IpText;
+import registry.api.os.BoundedCache;
+import registry.api.os.Strings;
 import registry.server.rpc.Answer;
 import registry.server.rpc.Consistency;
 import registry.server.rpc.ServerClient;
@@ -34,7 +36,8 @@ import registry.server.rpc.ServerRoute;
  * answer is the same.
  */
 final class CatalogReads {
-    private static final int MAX_CACHED = 2048;
+    /** An entry counts as much as the response that it was parsed from. */
+    private static final long MAX_CACHED_BYTES = Runtime.getRuntime().maxMemory() / 16;
 
     private record Key(String method, String name, String zone) {}
 
@@ -62,7 +65,7 @@ final class CatalogReads {
     private final boolean isFar;
     private final AgentCache lastAnswers = new AgentCache();
     private final Map<String, CatalogReads> datacenters = new ConcurrentHashMap<>();
-    private final Map<Key, Cached> cache = new ConcurrentHashMap<>();
+    private final BoundedCache<Key, Cached> cache = new BoundedCache<>(MAX_CACHED_BYTES);
 
     // Guarded by this: names of services by address, and when they began to be read.
     private Map<String, String> addresses = Map.of();
@@ -283,10 +286,8 @@ final class CatalogReads {
         T value = parse.get();
         // Questions for names that do not exist must not fill the memory.
         if (value != null && !(value instanceof List<?> list && list.isEmpty())) {
-            if (cache.size() >= MAX_CACHED) {
-                cache.clear();
-            }
-            cache.put(key, new Cached(reply.index(), value));
+            long keyBytes = Strings.heapBytes(key.name()) + Strings.heapBytes(key.zone());
+            cache.put(key, new Cached(reply.index(), value), keyBytes + reply.body().length);
         }
         return value;
     }

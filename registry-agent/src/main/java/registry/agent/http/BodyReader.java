@@ -13,7 +13,6 @@ import registry.agent.http.Routing.Routed;
 import registry.agent.http.route.Route;
 import registry.api.ApiException;
 import registry.api.os.ClientLimit;
-import registry.server.rpc.Trait;
 
 /**
  * Reads bodies of requests into memory, on threads that may wait. A body that is too long or too
@@ -170,33 +169,16 @@ final class BodyReader {
         return new ApiException(ApiException.Kind.SLOW, "Request body comes too slowly");
     }
 
-    /** How long a body of this route may be, in bytes. */
     private int limit(Route route) {
-        if (route.is(Trait.VALUE_BODY)) {
-            return limits.kvMaxValueSize();
-        }
-        return route.is(Trait.TXN_BODY) ? limits.txnMaxReqLen() : limits.jsonMaxBodySize();
+        return limits.requests().maxBodyBytes(route.traits());
     }
 
     /**
-     * The refusal of a body that is longer than allowed.
+     * Returns the error for a body that is longer than allowed.
      *
-     * @param length as far as it is known; chunked bodies do not have it
+     * @param length the declared length, or the bytes read so far of a chunked body
      */
     private ApiException tooLarge(Route route, long length) {
-        String text =
-                "Request body("
-                        + length
-                        + " bytes) too large, max size: "
-                        + limit(route)
-                        + " bytes.";
-        String consuls = " See https://www.consul.io/docs/agent/options.html#";
-        String key =
-                route.is(Trait.VALUE_BODY)
-                        ? consuls + "kv_max_value_size."
-                        : route.is(Trait.TXN_BODY)
-                                ? consuls + "txn_max_req_len."
-                                : " See limits.json_max_body_size";
-        return new ApiException(ApiException.Kind.TOO_LARGE, text + key);
+        return limits.requests().bodyTooLarge(route.traits(), length);
     }
 }

@@ -66,6 +66,9 @@ final class CatalogSync implements AutoCloseable {
     /** Results may come in while a group is sent. Each starts another push: no need to go on. */
     private static final int MAX_ROUNDS = 4;
 
+    /** A node may have any number of checks, but a request is limited in size. */
+    private static final int MAX_CHECKS_PER_REQUEST = 256;
+
     private final LocalTables localTables;
     private final ServerClient serverClient;
     private final RandomGenerator random;
@@ -170,7 +173,7 @@ final class CatalogSync implements AutoCloseable {
             while (!closed) {
                 Collection<String> groups = awaitChanges();
                 try {
-                    sendAll(groups.isEmpty() ? compare() : groups);
+                    sendAll(groups.isEmpty() ? groupsToSync() : groups);
                 } catch (RuntimeException e) {
                     warn(e);
                     Thread.sleep(RETRY);
@@ -219,6 +222,26 @@ final class CatalogSync implements AutoCloseable {
 
     /** What {@code Catalog.NodeServiceList} answers; nulls for an unknown node. */
     record NodeView(@Nullable Node node, @Nullable List<NodeService> services) {}
+
+    /**
+     * Compares with the catalog and returns the groups that may differ. If this node's entries are
+     * too large to read, local changes must still be sent, so all local groups are returned.
+     */
+    private Collection<String> groupsToSync() throws InterruptedException {
+        try {
+            return compare();
+        } catch (ApiException e) {
+            if (e.kind() != ApiException.Kind.TOO_LARGE) {
+                throw e;
+            }
+            warn(e);
+            nextComparison = System.nanoTime() + REFUSED.toNanos();
+            localTables
+                    .groups()
+                    .forEach(group -> acknowledged.putIfAbsent(group, Registered.NOTHING));
+            return List.copyOf(acknowledged.keySet());
+        }
+    }
 
     /** Reads what the catalogue has of this node; answers all groups that it or the node has. */
     private Collection<String> compare() throws InterruptedException {
@@ -323,7 +346,9 @@ final class CatalogSync implements AutoCloseable {
             for (String group : groups) {
                 threads.execute(() -> {
                     try {
-                        if (trouble.get() == null) {
+                        // An internal error may be caused by the data of one group only.
+                        ApiException failure = trouble.get();
+                        if (failure == null || failure.kind() == ApiException.Kind.INTERNAL) {
                             send(group);
                         }
                     } catch (ApiException e) {
@@ -426,7 +451,15 @@ final class CatalogSync implements AutoCloseable {
             return;
         }
         try {
-            call(localTables.token(group), service, checks);
+            int sent = 0;
+            do {
+                int end = Math.min(checks.size(), sent + MAX_CHECKS_PER_REQUEST);
+                call(
+                        localTables.token(group),
+                        sent == 0 ? service : null,
+                        checks.subList(sent, end));
+                sent = end;
+            } while (sent < checks.size());
             log.debug("registered: service=\"{}\" checks={}", group, checks.size());
         } catch (ApiException e) {
             Registered unknown = wanted.unknown();
@@ -463,7 +496,10 @@ final class CatalogSync implements AutoCloseable {
             }
             withNode = false;
         }
-        var registration = CatalogRegistration.on(node, service, checks, !withNode);
+        // The servers copy the tags from the service.
+        List<HealthCheck> withoutTags =
+                checks.stream().map(check -> check.with(c -> c.serviceTags = List.of())).toList();
+        var registration = CatalogRegistration.on(node, service, withoutTags, !withNode);
         CurrentToken.as(
                 secret, () -> serverClient.write(ServerRequest.CATALOG_REGISTER, registration));
         if (withNode) {

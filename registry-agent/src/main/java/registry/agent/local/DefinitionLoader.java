@@ -20,6 +20,7 @@ import registry.agent.config.ServiceDefinition;
 import registry.agent.local.LocalState.Source;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
+import registry.server.rpc.FieldLimits;
 
 /** Takes up what files define, at the start and at a reload, and what the database kept. */
 record DefinitionLoader(
@@ -178,13 +179,23 @@ record DefinitionLoader(
                 .ifPresent(fault -> {
                     throw ApiException.refused(fault);
                 });
+        if (source == Source.API) {
+            FieldLimits.check(ServiceMapper.nodeService(ServiceMapper.agentService(service, "")));
+        }
         checks.forEach(check -> admit(check, source));
     }
 
     /**
-     * @throws ApiException REFUSED for a script check that is not allowed from this source
+     * Checks whether a check may be registered. A definition from a file is not checked against the
+     * {@link FieldLimits}: the servers reject it later, and the agent's other services still work.
+     *
+     * @throws ApiException REFUSED for a script check that is not allowed from this source;
+     *     BAD_REQUEST if a limit is exceeded
      */
     void admit(CheckDefinition check, Source source) {
+        if (source == Source.API) {
+            FieldLimits.check(ServiceMapper.healthCheck(check, "", null));
+        }
         if (!check.isScript() || config.enableScripts()) {
             return;
         }

@@ -1,12 +1,12 @@
 package registry.agent.local;
 
-import java.util.concurrent.CompletionStage;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -28,6 +28,7 @@ import registry.api.AgentService;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.Node;
+import registry.api.os.HeapUse;
 import registry.server.rpc.ServerClient;
 
 /**
@@ -225,6 +226,7 @@ public final class LocalState implements AutoCloseable {
         awaitLoaded();
         List<CheckDefinition> checks = CheckIds.ofService(definition);
         loader.admit(definition, checks, Source.API);
+        requireHeap();
         if (!replaceExistingChecks) {
             requireRoom(definition.id(), checks);
         }
@@ -251,10 +253,23 @@ public final class LocalState implements AutoCloseable {
         awaitLoaded();
         CheckDefinition check = CheckIds.named(definition);
         loader.admit(check, Source.API);
+        if (!HealthCheck.isMaintenance(check.id())) {
+            requireHeap();
+        }
         String service = check.serviceId();
         requireRoom(service, List.of(check));
         if (!change(service, () -> localTables.putCheck(check, Source.API, false), changes -> {})) {
             throw ApiException.notFound("ServiceID \"" + service + "\" does not exist");
+        }
+    }
+
+    /** Rejects a registration while seven eighths of the heap are in use. */
+    private static void requireHeap() {
+        HeapUse heap = HeapUse.ofProcess();
+        if (heap.checkExceeds(heap.max() / 8 * 7)) {
+            throw ApiException.refused(
+                    "the agent's heap is too full for more services or checks: deregister some, or set %s",
+                    HeapUse.setting(2 * heap.max()));
         }
     }
 

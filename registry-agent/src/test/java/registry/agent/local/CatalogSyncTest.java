@@ -14,9 +14,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.agent.check.CheckDefinition;
 import registry.agent.check.Checks;
 import registry.agent.check.ManualTimers;
 import registry.agent.config.AgentConfig.Definitions;
@@ -196,6 +199,38 @@ class CatalogSyncTest {
         servers.refuse("");
         state.addService(service("bad", "bad"), false);
         assertThat(servers.services("n1")).containsKeys("bad", "good");
+    }
+
+    @Test
+    void internalErrorForSomeServicesDoesNotBlockOthers() throws Exception {
+        servers.failInternally("bad");
+        // More failing services than the agent sends in parallel, wherever the good ones are
+        // sorted.
+        Stream<String> ids =
+                IntStream.range(0, 200).mapToObj(i -> (i % 10 == 0 ? "good" : "bad") + i);
+        open(files(ids.map(id -> service(id, id)).toArray(ServiceDefinition[]::new)));
+
+        await().atMost(20, SECONDS).until(() -> servers.services("n1").size() == 20);
+    }
+
+    @Test
+    void syncsServicesWhenCatalogEntriesAreTooLargeToRead() throws Exception {
+        servers.rejectReadsAsTooLarge();
+        open(files(service("web", "web", Checks.ttl("t", TTL, "passing"))));
+
+        await().atMost(20, SECONDS).until(() -> servers.status("n1", "t").equals("passing"));
+    }
+
+    @Test
+    void splitsManyNodeChecksAcrossRequests() throws Exception {
+        open(
+                files(
+                        IntStream.range(0, 300)
+                                .mapToObj(i -> Checks.ttl("c" + i, TTL))
+                                .toArray(CheckDefinition[]::new)));
+
+        await().atMost(20, SECONDS).until(() -> servers.checks("n1").size() == 300);
+        assertThat(servers.registrations()).allMatch(request -> request.checks().size() <= 256);
     }
 
     @Test

@@ -33,6 +33,8 @@ public final class FakeServers implements ServerClient {
     private boolean upWhenLookedAt;
     private String refusing = "";
     private boolean refusingNode;
+    private String failingPrefix;
+    private boolean responsesTooLarge;
     private long index = 1;
 
     @Override
@@ -54,6 +56,11 @@ public final class FakeServers implements ServerClient {
     private void register(CatalogRegistration r) {
         if (r.service() != null && r.service().id().equals(refusing)) {
             throw ApiException.refused("Invalid service address");
+        }
+        if (failingPrefix != null
+                && r.service() != null
+                && r.service().id().startsWith(failingPrefix)) {
+            throw new ApiException(ApiException.Kind.INTERNAL, "command failed");
         }
         if (refusingNode && !r.skipNodeUpdate()) {
             throw new ApiException(ApiException.Kind.FORBIDDEN, "Permission denied");
@@ -113,6 +120,9 @@ public final class FakeServers implements ServerClient {
         if (leader().isEmpty()) {
             throw ApiException.noLeader();
         }
+        if (responsesTooLarge) {
+            throw new ApiException(ApiException.Kind.TOO_LARGE, "response too large");
+        }
         return answer(request);
     }
 
@@ -170,6 +180,16 @@ public final class FakeServers implements ServerClient {
     /** Registrations of that service are refused from now on. */
     synchronized void refuse(String serviceId) {
         refusing = serviceId;
+    }
+
+    /** Makes registrations of services with this ID prefix fail with an internal error. */
+    synchronized void failInternally(String prefix) {
+        failingPrefix = prefix;
+    }
+
+    /** Makes reads fail as they do when the node's entries exceed the maximum response size. */
+    synchronized void rejectReadsAsTooLarge() {
+        responsesTooLarge = true;
     }
 
     /** The agent has no right on its node. */

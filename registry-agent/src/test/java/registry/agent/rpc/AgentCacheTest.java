@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 import java.net.InetAddress;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
@@ -76,6 +77,16 @@ class AgentCacheTest {
         kept.keep(client, site, WEB, site.read(WEB));
 
         assertThat(read(WEB).lastContactMillis()).isLessThan(60_000);
+    }
+
+    @Test
+    void doesNotCacheLargeRequests() {
+        ServerRequest large =
+                ServerRequest.now(WEB.method(), "web", Map.of("tag", List.of("x".repeat(100_000))));
+        read(large);
+        read(WEB);
+        assertThat(kept.find(large)).isNull();
+        assertThat(kept.find(WEB)).isNotNull();
     }
 
     /** Nobody can take the places of all others. */

@@ -2,11 +2,11 @@ package registry.server.acl;
 
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.api.os.LruMap;
+import registry.api.os.BoundedCache;
+import registry.api.os.Strings;
 
 /**
  * What this process has refused for want of a right, or would have refused with {@link
@@ -17,13 +17,12 @@ public final class Refusals {
 
     private record Missing(String accessor, Right right, boolean below) {}
 
-    private record Seen(long count, long nanos) {
-        Seen again(Seen next) {
-            return new Seen(count + 1, next.nanos);
-        }
-    }
+    private record Seen(long count, long nanos) {}
 
-    private static final Map<Missing, Seen> COUNTS = new LruMap<>(10_000);
+    /** A longer name is recorded as a prefix of this length. */
+    private static final int MAX_NAME_LENGTH = 512;
+
+    private static final BoundedCache<Missing, Seen> COUNTS = new BoundedCache<>(8 << 20);
 
     private Refusals() {}
 
@@ -48,17 +47,24 @@ public final class Refusals {
      * @param refused false when the request is answered all the same
      */
     static void note(String accessor, Right right, boolean below, boolean refused) {
-        var missing = new Missing(accessor, right, below);
+        String name = Strings.truncate(right.name(), MAX_NAME_LENGTH);
+        var missing =
+                new Missing(
+                        accessor,
+                        new Right(right.resource(), right.access(), name),
+                        below || name.length() < right.name().length());
         boolean first;
         synchronized (COUNTS) {
-            var seen = new Seen(1, System.nanoTime());
-            first = COUNTS.merge(missing, seen, Seen::again) == seen;
+            Seen before = COUNTS.get(missing);
+            first = before == null;
+            var seen = new Seen(before == null ? 1 : before.count() + 1, System.nanoTime());
+            COUNTS.put(missing, seen, Strings.heapBytes(accessor) + Strings.heapBytes(name));
         }
         if (first && !refused) {
             log.warn(
                     "access would be refused: accessor={} right={} rule={}",
                     accessor,
-                    right,
+                    missing.right(),
                     rule(missing));
         }
     }
@@ -72,21 +78,19 @@ public final class Refusals {
     /** The most frequent ones first. */
     public static List<Refusal> all() {
         long now = System.nanoTime();
-        synchronized (COUNTS) {
-            return COUNTS.entrySet().stream()
-                    .map(entry -> {
-                        Missing missing = entry.getKey();
-                        Right right = missing.right();
-                        return new Refusal(
-                                missing.accessor(),
-                                right.resource() + ":" + right.access(),
-                                right.name(),
-                                rule(missing).toString(),
-                                entry.getValue().count(),
-                                TimeUnit.NANOSECONDS.toSeconds(now - entry.getValue().nanos()));
-                    })
-                    .sorted(Comparator.comparingLong(Refusal::count).reversed())
-                    .toList();
-        }
+        return COUNTS.toMap().entrySet().stream()
+                .map(entry -> {
+                    Missing missing = entry.getKey();
+                    Right right = missing.right();
+                    return new Refusal(
+                            missing.accessor(),
+                            right.resource() + ":" + right.access(),
+                            right.name(),
+                            rule(missing).toString(),
+                            entry.getValue().count(),
+                            TimeUnit.NANOSECONDS.toSeconds(now - entry.getValue().nanos()));
+                })
+                .sorted(Comparator.comparingLong(Refusal::count).reversed())
+                .toList();
     }
 }

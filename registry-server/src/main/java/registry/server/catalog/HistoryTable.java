@@ -3,6 +3,7 @@ package registry.server.catalog;
 import java.time.Instant;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.HealthChange;
 import registry.api.HealthCheck;
@@ -17,6 +18,12 @@ public final class HistoryTable {
     static final int MAX_PER_CHECK = 100;
 
     static final int MAX = 20_000;
+
+    /**
+     * The limit for the names and IDs of a change together. It bounds the table in bytes: changes
+     * outlive their checks, and no request can delete them.
+     */
+    private static final int MAX_NAMES_LENGTH = 1024;
 
     private static final HexFormat HEX = HexFormat.of();
     private static final int INDEX_DIGITS = 12;
@@ -76,6 +83,20 @@ public final class HistoryTable {
             Tx tx, @Nullable Instant time, HealthCheck of, String from, String to, String output) {
         if (time == null) {
             // An import, see Tx.wallClock.
+            return;
+        }
+        int namesLength =
+                Stream.of(
+                                of.node(),
+                                of.checkId(),
+                                of.name(),
+                                of.serviceId(),
+                                of.serviceName(),
+                                from,
+                                to)
+                        .mapToInt(String::length)
+                        .sum();
+        if (namesLength > MAX_NAMES_LENGTH) {
             return;
         }
         var change =

@@ -1,8 +1,11 @@
 package registry.server.catalog;
 
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.CatalogRegistration;
 import registry.api.HealthCheck;
@@ -19,6 +22,7 @@ import registry.server.state.Keys;
  */
 public record RegistrationRules(String datacenter, Function<HealthCheckDefinition, String> typeOf) {
     private static final Set<String> ANY_ADDRESS = Set.of("0.0.0.0", "::", "[::]");
+    private static final Duration MAX_CLOCK_SKEW = Duration.ofDays(1);
 
     CatalogRegistration complete(CatalogRegistration r) {
         if (r.address().isEmpty() && !r.skipNodeUpdate() && !r.node().isEmpty()) {
@@ -94,6 +98,19 @@ public record RegistrationRules(String datacenter, Function<HealthCheckDefinitio
                 s.modifyIndex());
     }
 
+    /**
+     * Returns the reported time, or null if it is before 1970 or far in the future. The leader's
+     * time is then stored instead. An agent with a wrong clock must still be able to report
+     * results.
+     */
+    private static @Nullable Instant plausible(@Nullable Instant since) {
+        return since == null
+                        || since.isBefore(Instant.EPOCH)
+                        || since.isAfter(Instant.now().plus(MAX_CLOCK_SKEW))
+                ? null
+                : since;
+    }
+
     /** A check with its defaults. */
     public HealthCheck complete(String node, HealthCheck c) {
         if (!c.node().isEmpty() && !Keys.fold(c.node()).equals(Keys.fold(node))) {
@@ -108,6 +125,7 @@ public record RegistrationRules(String datacenter, Function<HealthCheckDefinitio
             check.node = node;
             check.checkId = id;
             check.status = c.status().isEmpty() ? HealthCheck.CRITICAL : c.status();
+            check.since = plausible(c.since());
             check.serviceName = "";
             check.serviceTags = List.of();
             check.type = c.type().isEmpty() ? typeOf.apply(c.definition()) : c.type();

@@ -7,7 +7,6 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.io.JsonEOFException;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -91,13 +90,18 @@ public final class GoBody {
                 throw fault("EOF");
             }
             return new GoValue("", node);
-        } catch (JsonEOFException e) {
-            throw fault("unexpected EOF");
-        } catch (JsonProcessingException e) {
-            throw fault(e.getOriginalMessage());
         } catch (IOException e) {
-            throw new UncheckedIOException(e);
+            throw fault(e);
         }
+    }
+
+    private static ApiException fault(IOException cause) {
+        return fault(
+                switch (cause) {
+                    case JsonEOFException _ -> "unexpected EOF";
+                    case JsonProcessingException e -> e.getOriginalMessage();
+                    default -> String.valueOf(cause.getMessage());
+                });
     }
 
     /**
@@ -114,6 +118,24 @@ public final class GoBody {
         T value = reader.apply(body);
         body.refuseUnread();
         return value;
+    }
+
+    /**
+     * Reads the body of an internal RPC, which an agent wrote with {@link Json#write}. Any peer can
+     * send one, so it has the same limits as the body of an HTTP request.
+     *
+     * @throws ApiException BAD_REQUEST if it is not an object of that type
+     */
+    public static <T> T readInternal(byte[] json, Class<T> type) {
+        try (JsonParser parser = FACTORY.createParser(json)) {
+            T value = Json.mapper().readValue(parser, type);
+            if (value == null) {
+                throw fault("expected an object, not null");
+            }
+            return value;
+        } catch (IOException e) {
+            throw fault(e);
+        }
     }
 
     /** The same for a body that may be missing, as an object without members. */

@@ -24,6 +24,7 @@ public record ServerConfig(
         Options options,
         Duration reconnectTimeout,
         AclConfig acl,
+        BodyLimits limits,
         Function<HealthCheckDefinition, String> typeOf) {
     /**
      * The keys of configuration files that only a server uses.

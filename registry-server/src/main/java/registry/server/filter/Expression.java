@@ -4,9 +4,9 @@ import java.util.List;
 
 /** A filter as it was written. */
 sealed interface Expression {
-    record Or(Expression left, Expression right) implements Expression {}
+    record Or(List<Expression> operands) implements Expression {}
 
-    record And(Expression left, Expression right) implements Expression {}
+    record And(List<Expression> operands) implements Expression {}
 
     record Not(Expression of) implements Expression {}
 

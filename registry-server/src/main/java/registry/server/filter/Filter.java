@@ -4,12 +4,15 @@ import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.introspect.AnnotatedMember;
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
+import java.lang.ref.WeakReference;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
@@ -61,8 +64,22 @@ public final class Filter {
         if (text.isEmpty()) {
             return row -> true;
         }
+        // A compiled filter can take a thousand times the memory of its text. Thousands of blocking
+        // queries may wait, so the garbage collector may drop it between evaluations.
+        var compiled = new AtomicReference<>(new WeakReference<>(compile(text, type)));
+        return limited(row -> {
+            Predicate<Object> test = compiled.get().get();
+            if (test == null) {
+                test = compile(text, type);
+                compiled.set(new WeakReference<>(test));
+            }
+            return test.test(row);
+        });
+    }
+
+    private static Predicate<Object> compile(String text, Class<?> type) {
         try {
-            return limited(test(Parser.parse(text), Json.mapper().constructType(type)));
+            return test(Parser.parse(text), Json.mapper().constructType(type));
         } catch (Parser.Refusal e) {
             throw ApiException.refused(REFUSED + e.text());
         }
@@ -85,10 +102,27 @@ public final class Filter {
     private static Predicate<Object> test(Expression expression, JavaType type)
             throws Parser.Refusal {
         return switch (expression) {
-            case Or(Expression left, Expression right) -> test(left, type).or(test(right, type));
-            case And(Expression left, Expression right) -> test(left, type).and(test(right, type));
+            case Or(List<Expression> operands) -> anyReturns(true, operands, type);
+            case And(List<Expression> operands) -> anyReturns(false, operands, type).negate();
             case Not(Expression of) -> test(of, type).negate();
             case Match match -> member(match, 0, type);
+        };
+    }
+
+    /** Returns a predicate that is true if any operand evaluates to {@code result}. */
+    private static Predicate<Object> anyReturns(
+            boolean result, List<Expression> operands, JavaType type) throws Parser.Refusal {
+        var tests = new ArrayList<Predicate<Object>>();
+        for (Expression operand : operands) {
+            tests.add(test(operand, type));
+        }
+        return row -> {
+            for (Predicate<Object> test : tests) {
+                if (test.test(row) == result) {
+                    return true;
+                }
+            }
+            return false;
         };
     }
 

@@ -13,10 +13,13 @@ import registry.server.filter.Expression.Or;
 
 /** Reads a filter in one pass with bounded recursion. */
 final class Parser {
-    static final int MAX_LENGTH = 4096;
+    static final int MAX_LENGTH = 64 << 10;
 
     /** Of parentheses and negations inside each other. */
     static final int MAX_DEPTH = 16;
+
+    /** The limit for all regular expressions of a filter together. */
+    private static final int MAX_REGEX_SIZE = 5_000;
 
     /** Why a text is no filter. */
     static final class Refusal extends Exception {
@@ -66,6 +69,7 @@ final class Parser {
     private final List<Token> tokens;
     private int next;
     private int depth;
+    private long regexSize;
 
     private Parser(List<Token> tokens) {
         this.tokens = tokens;
@@ -113,19 +117,19 @@ final class Parser {
     }
 
     private Expression or() throws Refusal {
-        Expression left = and();
-        while (take("or")) {
-            left = new Or(left, and());
-        }
-        return left;
+        var operands = new ArrayList<Expression>();
+        do {
+            operands.add(and());
+        } while (take("or"));
+        return operands.size() == 1 ? operands.getFirst() : new Or(operands);
     }
 
     private Expression and() throws Refusal {
-        Expression left = unary();
-        while (take("and")) {
-            left = new And(left, unary());
-        }
-        return left;
+        var operands = new ArrayList<Expression>();
+        do {
+            operands.add(unary());
+        } while (take("and"));
+        return operands.size() == 1 ? operands.getFirst() : new And(operands);
     }
 
     private Expression unary() throws Refusal {
@@ -166,7 +170,7 @@ final class Parser {
             return new Match(selector, Operator.IN, negated, value());
         }
         if (isSelector && take("matches")) {
-            return new Match(selector, Operator.MATCHES, negated, value());
+            return new Match(selector, Operator.MATCHES, negated, regex());
         }
         if (!take("in")) {
             throw expected("an operator");
@@ -191,6 +195,17 @@ final class Parser {
         return peek().type() == Type.NAME
                 ? String.join(".", selector())
                 : take(Type.VALUE, "a value");
+    }
+
+    private String regex() throws Refusal {
+        String regex = value();
+        regexSize += BoundedRegex.size(regex);
+        if (regexSize > MAX_REGEX_SIZE) {
+            throw new Refusal(
+                    "the regular expressions are too large: together they have more than %d steps"
+                            .formatted(MAX_REGEX_SIZE));
+        }
+        return regex;
     }
 
     private Token peek() {

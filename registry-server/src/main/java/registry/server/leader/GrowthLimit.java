@@ -5,6 +5,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.KvPair;
+import registry.api.json.Json;
 import registry.api.os.HeapUse;
 import registry.server.catalog.CatalogTable;
 import registry.server.kv.KvTable;
@@ -69,6 +70,9 @@ public final class GrowthLimit implements Proposer {
      */
     private long grown;
 
+    /** Bytes by which existing rows of other tables have grown while the heap was full. */
+    private long updatedBytes;
+
     public GrowthLimit(
             Proposer log, StateStore store, Consensus consensus, Members members, HeapUse own) {
         this.log = log;
@@ -113,6 +117,7 @@ public final class GrowthLimit implements Proposer {
         }
         if (!heap.full && !own.checkExceeds(heap.max / 8 * 5)) {
             grown = 0;
+            updatedBytes = 0;
             return false;
         }
         boolean full = heap.full || own.checkExceeds(heap.max / 4 * 3);
@@ -131,8 +136,28 @@ public final class GrowthLimit implements Proposer {
                 || full && ROWS.stream().anyMatch(def -> size(after, def) > size(before, def))) {
             return true;
         }
+        long updated = full ? growthOfOtherRows(before, tx) : 0;
+        // Large updates leave half of the allowance to check results.
+        if (updated > 0 && updatedBytes + updated > heap.max / (updated > SMALL_BYTES ? 32 : 16)) {
+            return true;
+        }
+        updatedBytes += updated;
         grown += more;
         return false;
+    }
+
+    /** Returns by how many bytes a command enlarges catalog, query and ACL rows. */
+    private static long growthOfOtherRows(State before, Tx tx) {
+        return tx.placed().stream()
+                .filter(change -> change.table() != KvTable.PAIRS && ROWS.contains(change.table()))
+                .mapToLong(change ->
+                        Json.write(change.row()).length
+                                - Json.write(replaced(before, change)).length)
+                .sum();
+    }
+
+    private static <R> @Nullable R replaced(State before, Tx.Change<R> change) {
+        return before.get(change.table(), change.table().key().apply(change.row()));
     }
 
     private static int size(State state, TableDef<?> def) {
@@ -140,15 +165,17 @@ public final class GrowthLimit implements Proposer {
     }
 
     private static <R> long longer(State before, Tx.Change<R> change) {
-        TableDef<R> def = change.table();
-        return length(change.row()) - length(before.get(def, def.key().apply(change.row())));
+        return length(change.row()) - length(replaced(before, change));
     }
 
     /** Roughly, in bytes; 0 for what is neither a key nor a session. */
     private static long length(@Nullable Object row) {
         return switch (row) {
-            case KvPair pair when pair.value() != null -> ROW_BYTES + pair.value().length;
-            case KvPair _, LiveSession _ -> ROW_BYTES;
+            case KvPair pair ->
+                    ROW_BYTES
+                            + pair.key().length()
+                            + (pair.value() == null ? 0 : pair.value().length);
+            case LiveSession live -> Math.max(ROW_BYTES, Json.write(live).length);
             case null, default -> 0;
         };
     }

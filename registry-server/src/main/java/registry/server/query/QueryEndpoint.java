@@ -1,8 +1,5 @@
 package registry.server.query;
 
-import registry.server.rpc.Consistency;
-import registry.server.raft.Consensus;
-import java.util.concurrent.TimeUnit;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
@@ -12,18 +9,20 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.PreparedQuery;
 import registry.api.PreparedQuery.ServiceQuery;
 import registry.api.ServiceEntry;
 import registry.api.json.GoDuration;
-import registry.api.json.Json;
 import registry.server.acl.Authorizer;
 import registry.server.acl.Resource;
 import registry.server.acl.Right;
 import registry.server.compat.GoBody;
+import registry.server.raft.Consensus;
 import registry.server.rpc.Answer;
+import registry.server.rpc.Consistency;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ServerRequest;
@@ -225,7 +224,8 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
 
     /** Runs a query of another datacenter, which the name holds as JSON. */
     public ReadPlan run(ServerRequest request) {
-        ServiceQuery query = Json.read(request.name().getBytes(UTF_8), ServiceQuery.class);
+        ServiceQuery query =
+                GoBody.readInternal(request.name().getBytes(UTF_8), ServiceQuery.class);
         Meta meta = Meta.of(request, consensus);
         return now(
                 (state, caller) -> executed(query, PreparedQuery.Dns.NONE, request, state, meta));

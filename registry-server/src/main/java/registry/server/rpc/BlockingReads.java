@@ -1,11 +1,11 @@
 package registry.server.rpc;
 
-import java.util.concurrent.atomic.AtomicInteger;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -31,7 +31,6 @@ import registry.server.state.StateWatches;
  */
 public final class BlockingReads implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(BlockingReads.class);
-    private static final int CACHED_ANSWERS = 1024;
     private static final long CACHED_BYTES = 16L << 20;
 
     /** Queries that are woken at a time; then all other threads get their turn. */
@@ -77,7 +76,7 @@ public final class BlockingReads implements AutoCloseable {
 
     /** Where answers are kept; to be cleared when the state is replaced by another history's. */
     public static AnswerCache cache() {
-        return new AnswerCache(CACHED_ANSWERS, CACHED_BYTES);
+        return new AnswerCache(CACHED_BYTES);
     }
 
     /** Called by the thread that applies commands: hands the waiters over and returns. */

@@ -11,6 +11,11 @@ import registry.server.state.State;
 /** What a server answers: the functions of its endpoints, by the {@link ServerRoute#name}. */
 public final class Handlers {
     private final Map<String, Handler<?>> all = new HashMap<>();
+    private final RequestLimits limits;
+
+    public Handlers(RequestLimits limits) {
+        this.limits = limits;
+    }
 
     private record Handler<E>(ServerRoute<E> route, E endpoint) {
         Answer write(State state, Authorizer caller, ServerRequest request)
@@ -56,6 +61,18 @@ public final class Handlers {
         return handler;
     }
 
+    /** Returns the handler of a request that is within the {@link RequestLimits}. */
+    private Handler<?> admit(ServerRequest request) {
+        RequestLimits.checkEnvelope(request);
+        Handler<?> handler = of(request);
+        ServerRoute<?> route = handler.route();
+        // An agent generates the bodies of internal routes. The RPC frame size limits them.
+        if (route.isPublic() && request.body().length > limits.maxBodyBytes(route.traits())) {
+            throw limits.bodyTooLarge(route.traits(), request.body().length);
+        }
+        return handler;
+    }
+
     private static ApiException unknown(ServerRequest request) {
         return ApiException.badRequest("rpc: can't find method " + request.method());
     }
@@ -67,11 +84,11 @@ public final class Handlers {
      */
     public Answer write(State state, Authorizer caller, ServerRequest request)
             throws InterruptedException {
-        return of(request).write(state, caller, request);
+        return admit(request).write(state, caller, request);
     }
 
     public ReadPlan read(ServerRequest request) {
-        return of(request).plan(request);
+        return admit(request).plan(request);
     }
 
     /**

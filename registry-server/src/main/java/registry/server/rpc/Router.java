@@ -87,6 +87,7 @@ public abstract class Router implements ServerClient, AutoCloseable {
      * @param holdMillis how long it does
      */
     Answer read(ServerRequest request, int holdMillis) throws InterruptedException {
+        RequestLimits.checkEnvelope(request);
         int hold = Math.clamp(holdMillis, 0, HOLD_MILLIS);
         if (request.isWrite()) {
             return write(request, hold);

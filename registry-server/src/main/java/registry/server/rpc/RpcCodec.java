@@ -26,6 +26,9 @@ final class RpcCodec {
     /** Requests above this are refused unread. */
     static final int MAX_REQUEST_BYTES = 4 << 20;
 
+    /** A blocking query with a longer wait returns after this time. */
+    private static final Duration MAX_WAIT = Duration.ofDays(1);
+
     private static final byte FORWARDED = 1;
     private static final byte NUMBERED = 2;
     private static final byte WRITES = 4;
@@ -107,7 +110,8 @@ final class RpcCodec {
                         int patience = in.getInt();
                         long id = in.getLong();
                         long index = in.getLong();
-                        Duration wait = Duration.ofNanos(in.getLong());
+                        Duration wait =
+                                Duration.ofNanos(Math.clamp(in.getLong(), 0, MAX_WAIT.toNanos()));
                         List<String> texts = texts(in);
                         Map<String, List<String>> params = new TreeMap<>();
                         for (int at = 4; at < texts.size(); at += 2) {

@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.api.os.Bytes;
+import registry.api.os.Strings;
 
 /**
  * What somebody wants of the servers: a read, and how long it may block until its answer changes,
@@ -229,6 +230,17 @@ public record ServerRequest(
     public String first(String param) {
         List<String> values = all(param);
         return values.isEmpty() ? "" : values.getFirst();
+    }
+
+    /** Returns an upper bound on the heap that the strings of this request occupy, in bytes. */
+    public long heapBytes() {
+        long bytes = Strings.heapBytes(name) + Strings.heapBytes(token);
+        for (Map.Entry<String, List<String>> param : params.entrySet()) {
+            for (String value : param.getValue()) {
+                bytes += Strings.heapBytes(param.getKey()) + Strings.heapBytes(value);
+            }
+        }
+        return bytes;
     }
 
     /** Without the secret. */

@@ -2,6 +2,7 @@ package registry.server.snapshot;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.util.Objects;
 import registry.api.ApiException;
 import registry.server.state.Op;
 import registry.server.state.Tx;
@@ -10,6 +11,10 @@ import registry.server.state.Tx;
 public sealed interface RestoreOp extends Op {
     /** The next piece of an archive; again is the same. */
     record Stage(String restore, int part, byte[] bytes) implements RestoreOp {
+        public Stage {
+            Objects.requireNonNull(bytes, "Bytes is missing");
+        }
+
         @Override
         public Boolean apply(Tx tx) {
             RestorePart last = RestoreTable.last(tx);

@@ -4,9 +4,9 @@ import java.util.List;
 import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.api.json.Json;
 import registry.server.acl.Resource;
 import registry.server.acl.Right;
+import registry.server.compat.GoBody;
 import registry.server.raft.Consensus;
 import registry.server.rpc.Answer;
 import registry.server.rpc.Consistency;
@@ -76,7 +76,7 @@ public record SnapshotEndpoint(
                 name,
                 (endpoint, state, caller, request) -> {
                     caller.require(ALL);
-                    RestoreOp step = Json.read(request.body(), type);
+                    RestoreOp step = GoBody.readInternal(request.body(), type);
                     return Answer.json(request, endpoint.take(state, step));
                 });
     }

@@ -16,6 +16,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.pcollections.HashTreePMap;
 import org.pcollections.TreePMap;
+import registry.api.HealthCheck;
 import registry.api.json.Json;
 
 /**
@@ -103,15 +104,32 @@ public final class StateCodec {
 
     private static <R> Table<R> readTable(TableDef<R> def, DataInputStream in) throws IOException {
         var rows = new TreeMap<String, R>(def.order());
+        var shared = new HashMap<Object, Object>();
         try {
             for (int left = in.readInt(); left > 0; left--) {
                 R row = Json.read(readBytes(in), def.type());
+                if (row instanceof HealthCheck check) {
+                    row = def.type().cast(shareServiceFields(check, shared));
+                }
                 rows.put(def.key().apply(row), row);
             }
         } catch (UncheckedIOException e) {
             throw new IOException("table " + def.name() + ": " + e.getMessage(), e);
         }
         return Table.of(def, rows);
+    }
+
+    /**
+     * Lets the checks of a service share its ID, name and tags, as they did before the snapshot.
+     * With a copy in each check, a state that fitted in the heap might not fit again.
+     */
+    @SuppressWarnings("unchecked")
+    private static HealthCheck shareServiceFields(HealthCheck check, Map<Object, Object> shared) {
+        return check.with(c -> {
+            c.serviceId = (String) shared.computeIfAbsent(c.serviceId, value -> value);
+            c.serviceName = (String) shared.computeIfAbsent(c.serviceName, value -> value);
+            c.serviceTags = (List<String>) shared.computeIfAbsent(c.serviceTags, value -> value);
+        });
     }
 
     public record Size(String table, int rows, long bytes) {}

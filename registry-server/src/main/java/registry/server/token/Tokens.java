@@ -25,6 +25,9 @@ public final class Tokens implements TokenResolver {
     /** The digest of the token of a member's node, among its facts in gossip. */
     public static final String NODE_FACT = "node_token";
 
+    /** The accessor of every secret that is unknown while the default policy is {@code warn}. */
+    public static final String UNKNOWN_ACCESSOR = "unknown token";
+
     private static final int MOST_CALLERS = 10_000;
 
     private final String datacenter;
@@ -59,7 +62,7 @@ public final class Tokens implements TokenResolver {
     public Authorizer resolve(State state, String secret) {
         long index = state.index(SCOPE);
         Known now = known;
-        if (now.index != index || now.callers.size() > MOST_CALLERS) {
+        if (now.index != index || Math.max(now.callers.size(), now.rules.size()) > MOST_CALLERS) {
             now = new Known(index, new ConcurrentHashMap<>(), new ConcurrentHashMap<>());
             known = now;
         }
@@ -99,7 +102,7 @@ public final class Tokens implements TokenResolver {
         }
         if (token == null && defaultPolicy == DefaultPolicy.WARN) {
             // Clients may send what nobody looked at while access control was off.
-            token = AclTables.newToken("unknown token", "", "", AclGrants.NONE, "");
+            token = AclTables.newToken(UNKNOWN_ACCESSOR, "", "", AclGrants.NONE, "");
         }
         if (token == null) {
             throw new ApiException(ApiException.Kind.FORBIDDEN, "ACL not found");

@@ -12,15 +12,16 @@ import registry.api.Txn;
 import registry.api.TxnResult;
 import registry.api.TxnResult.Failure;
 import registry.api.TxnResult.Row;
-import registry.api.json.Json;
 import registry.api.os.Bytes;
 import registry.server.acl.Authorizer;
 import registry.server.catalog.RegistrationRules;
+import registry.server.compat.GoBody;
 import registry.server.raft.Consensus;
 import registry.server.rpc.Answer;
 import registry.server.rpc.Consistency;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
+import registry.server.rpc.RequestLimits;
 import registry.server.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
 import registry.server.state.State;
@@ -32,7 +33,11 @@ import registry.server.state.Tx;
  * @param listsKeys whether many keys need key:list on their prefix
  */
 public record TxnEndpoint(
-        Proposer proposer, Consensus consensus, RegistrationRules rules, boolean listsKeys) {
+        Proposer proposer,
+        Consensus consensus,
+        RegistrationRules rules,
+        RequestLimits limits,
+        boolean listsKeys) {
     public static final List<ServerRoute<TxnEndpoint>> ROUTES =
             List.of(
                     ServerRoute.write("PUT", ServerRequest.TXN_APPLY, TxnEndpoint::write),
@@ -62,8 +67,9 @@ public record TxnEndpoint(
 
     private TxnResult run(
             State state, Authorizer caller, byte[] json, Function<Txn, TxnResult> transaction) {
-        return new TxnPermissions(listsKeys)
-                .run(state, caller, Json.read(json, Txn.class), transaction);
+        Txn txn = GoBody.readInternal(json, Txn.class);
+        limits.checkTxn(txn);
+        return new TxnPermissions(listsKeys).run(state, caller, txn, transaction);
     }
 
     private static int statusOf(TxnResult result) {

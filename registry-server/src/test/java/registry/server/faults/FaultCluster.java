@@ -1,9 +1,6 @@
 package registry.server.faults;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import registry.api.ApiException;
-import registry.api.KvWrite;
-import java.util.Objects;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
@@ -14,11 +11,15 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
 import registry.api.AutopilotConfig;
+import registry.api.KvWrite;
 import registry.server.config.AclConfig;
+import registry.server.config.BodyLimits;
 import registry.server.config.ServerConfig;
 import registry.server.faults.FaultyNetwork.Weather;
 import registry.server.leader.Members.State;
@@ -114,6 +115,7 @@ final class FaultCluster implements AutoCloseable {
                             Duration.ofHours(72)),
                     Duration.ofHours(72),
                     AclConfig.OFF,
+                    BodyLimits.DEFAULT,
                     definition -> "");
         }
 

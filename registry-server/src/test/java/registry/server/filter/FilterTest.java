@@ -9,6 +9,7 @@ import java.util.Random;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.ApiException;
@@ -98,13 +99,47 @@ class FilterTest {
                         "(" + ok + ")",
                         "(".repeat(4000),
                         "not ".repeat(17) + "Port == 1",
-                        "Service == " + "x".repeat(5000),
+                        "Service == " + "x".repeat(66_000),
                         "Service matches `((a{1000}){1000}){1000}`",
                         "Service matches `" + "(".repeat(2000) + "`",
+                        "Service matches `\\Q[\\E(a{300}){300}`",
+                        "Service matches `a{1000}(?i){9}(?i){9}`",
+                        "Service matches `a{1000}\\Q\\E{9}`",
+                        "Service matches `([]a)]{100}){100}`",
+                        "ID matches `a{1000}` or ".repeat(6) + "Port == 1",
                         "Service matches `a**[`")) {
             assertThatThrownBy(() -> Filter.of(bad, NodeService.class))
                     .isInstanceOf(ApiException.class);
         }
+    }
+
+    /** RE2/J never returns from compiling these. */
+    @Test
+    @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void rejectsCaseInsensitiveMatchOfUnfoldableCharacters() {
+        for (String regex :
+                List.of(
+                        "(?i)\u1c80",
+                        "(?si:\\x{01C88})",
+                        "(?i)\\Q\u1c84",
+                        "(?i)[b-\uffff]",
+                        "(?i)[^\\x41-\\x42--\\x{2000}]")) {
+            assertThatThrownBy(() -> BoundedRegex.compile(regex)).hasMessageContaining("U+1C80");
+        }
+        for (String regex : List.of("\u1c80", "(?i)\u0432|.", "(?i)\\P{Greek}", "(?i)[^a-z]")) {
+            assertThat(BoundedRegex.compile(regex).matcher("\u1c80").find()).as(regex).isTrue();
+        }
+    }
+
+    /** Dapr names every application that it resolves in a single filter. */
+    @Test
+    void evaluatesFilterWithThousandsOfTerms() {
+        Predicate<NodeService> any =
+                Filter.of("ID==x or ".repeat(7000) + "ID != x", NodeService.class);
+        Predicate<NodeService> all =
+                Filter.of("ID!=x and ".repeat(6000) + "ID == x", NodeService.class);
+        assertThat(any.test(WEB)).isTrue();
+        assertThat(all.test(WEB)).isFalse();
     }
 
     /** Each character takes a thousand steps: a fifth of a second for an output of 4 KB. */

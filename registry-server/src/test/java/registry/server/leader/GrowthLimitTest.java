@@ -132,6 +132,15 @@ class GrowthLimitTest {
         limit.propose(set("other", 90));
     }
 
+    @Test
+    void limitsGrowthOfExistingChecksWhileHeapIsFull() {
+        limit.propose(service("web2", "passing", ""));
+        live = 31 * MB;
+        limit.propose(service("web", "critical", "x".repeat(1_000_000)));
+        refused(service("web2", "critical", "x".repeat(1_000_000)), "\"n1\"");
+        limit.propose(service("web2", "critical", "connection refused"));
+    }
+
     /** Seen: 400 MB below one prefix, and nobody could register anything new. */
     @Test
     void keysLeaveRoomForRegistrations() {

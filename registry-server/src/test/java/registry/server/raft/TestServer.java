@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.List;
 import registry.api.AutopilotConfig;
 import registry.server.config.AclConfig;
+import registry.server.config.BodyLimits;
 import registry.server.config.ServerConfig;
 import registry.server.storage.NodeStore;
 
@@ -75,6 +76,7 @@ final class TestServer implements AutoCloseable {
                         Duration.ofHours(72)),
                 Duration.ofHours(72),
                 AclConfig.OFF,
+                BodyLimits.DEFAULT,
                 definition -> "");
     }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class AnswerCacheTest {
@@ -17,7 +18,7 @@ class AnswerCacheTest {
 
     @Test
     void anAnswerIsGoodForItsIndexAndItsQuestionAlone() {
-        var cache = new AnswerCache(10, 1 << 20);
+        var cache = new AnswerCache(1 << 20);
         Answer answer = answer(1);
         cache.put(question("a", Map.of("tag", List.of("x"))), null, 5, answer);
         assertThat(cache.get(question("a", Map.of("tag", List.of("x"))), null, 5)).isSameAs(answer);
@@ -30,19 +31,26 @@ class AnswerCacheTest {
     }
 
     @Test
-    void theLeastRecentlyUsedGoFirst() {
-        var cache = new AnswerCache(2, 1 << 20);
-        cache.put(question("a", Map.of()), null, 1, answer(1));
-        cache.put(question("b", Map.of()), null, 1, answer(1));
-        cache.get(question("a", Map.of()), null, 1);
-        cache.put(question("c", Map.of()), null, 1, answer(1));
-        assertThat(cache.get(question("a", Map.of()), null, 1)).isNotNull();
-        assertThat(cache.get(question("b", Map.of()), null, 1)).isNull();
+    void countsNamesAndParametersTowardsTheLimit() {
+        String large = "x".repeat(10_000);
+        for (boolean inName : List.of(true, false)) {
+            var cache = new AnswerCache(100_000);
+            List<ServerRequest> requests =
+                    IntStream.range(0, 10)
+                            .mapToObj(i ->
+                                    inName
+                                            ? question(i + large, Map.of())
+                                            : question("a", Map.of("tag", List.of(i + large))))
+                            .toList();
+            requests.forEach(request -> cache.put(request, null, 1, answer(1)));
+            assertThat(cache.get(requests.getFirst(), null, 1)).isNull();
+            assertThat(cache.get(requests.getLast(), null, 1)).isNotNull();
+        }
     }
 
     @Test
     void bytesAreBounded() {
-        var cache = new AnswerCache(1000, 100_000);
+        var cache = new AnswerCache(100_000);
         for (int i = 0; i < 100; i++) {
             cache.put(question("q" + i % 20, Map.of()), null, i, answer(20_000));
         }

@@ -15,12 +15,12 @@ import registry.api.Txn;
 import registry.api.json.Json;
 import registry.server.compat.GoBody;
 import registry.server.rpc.Answer;
+import registry.server.rpc.RequestLimits;
 import registry.server.rpc.ServerRequest;
 import registry.server.rpc.Trait;
 
 /** {@code /v1/txn}: steps that are done all or none. Source: Consul 1.9.8. */
 record TxnRoutes(ReadHandler reads, AgentConfig config) {
-    private static final int MAX_OPS = 128;
 
     void addTo(RouteTable.Builder table) {
         table.with(Need.SERVERS, Trait.NAMESPACED, Trait.TXN_BODY)
@@ -30,7 +30,7 @@ record TxnRoutes(ReadHandler reads, AgentConfig config) {
     private Answer apply(Request request) throws InterruptedException {
         ReadOptions options = ReadOptions.of(request, config.queries(), false);
         Txn txn = new Txn(ops(request));
-        txn.ops().forEach(this::refuseTooLarge);
+        config.http().limits().requests().checkTxn(txn);
         byte[] json = Json.write(txn);
         boolean writes = txn.writes();
         var wanted =
@@ -50,29 +50,11 @@ record TxnRoutes(ReadHandler reads, AgentConfig config) {
 
     private List<Txn.Op> ops(Request request) {
         try {
-            return GoBody.readList(request.body(), Txn.Op.class, this::refuseTooMany);
+            return GoBody.readList(request.body(), Txn.Op.class, RequestLimits::checkTxnOps);
         } catch (ApiException e) {
             throw new ApiException(
                     e.kind(),
                     e.text().replaceFirst("^Request decode failed: ", "Failed to parse body: "));
-        }
-    }
-
-    private void refuseTooMany(int ops) {
-        if (ops > MAX_OPS) {
-            throw new ApiException(
-                    ApiException.Kind.TOO_LARGE,
-                    "Transaction contains too many operations (%d > %d)".formatted(ops, MAX_OPS));
-        }
-    }
-
-    private void refuseTooLarge(Txn.Op op) {
-        int most = config.http().limits().kvMaxValueSize();
-        if (op.kv() != null && op.kv().value() != null && op.kv().value().length > most) {
-            throw new ApiException(
-                    ApiException.Kind.TOO_LARGE,
-                    "Value for key \"%s\" is too large (%d > %d bytes)"
-                            .formatted(op.kv().key(), op.kv().value().length, most));
         }
     }
 }

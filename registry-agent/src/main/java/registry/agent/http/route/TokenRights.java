@@ -4,12 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.security.MessageDigest;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -20,6 +22,7 @@ import registry.agent.token.AgentTokens;
 import registry.agent.token.TokenUse;
 import registry.api.ApiException;
 import registry.api.json.Json;
+import registry.api.os.Strings;
 import registry.server.acl.Access;
 import registry.server.acl.Authorizer;
 import registry.server.acl.Grant;
@@ -27,8 +30,10 @@ import registry.server.acl.Resource;
 import registry.server.acl.Rule;
 import registry.server.acl.Rules;
 import registry.server.rpc.Answer;
+import registry.server.rpc.RequestLimits;
 import registry.server.rpc.ServerClient;
 import registry.server.rpc.ServerRequest;
+import registry.server.token.Tokens;
 
 /**
  * Knows what tokens may do, for what this agent decides itself. The rights of each token in use are
@@ -47,7 +52,9 @@ public final class TokenRights {
     /** Longer than any request is held. */
     private static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(15);
 
-    private static final int MOST = 100_000;
+    /** Each cached token takes about 16 KB: its secret, its rules and a blocking query. */
+    private static final int MAX_TOKENS = 2048;
+
     private static final long PATIENCE_SECONDS = 30;
     private static final Duration RETRY = Duration.ofSeconds(1);
 
@@ -137,10 +144,16 @@ public final class TokenRights {
                         .waiting(index, HOLD));
     }
 
-    /** The secret of a request's token, or of the agent's default one; empty for none. */
+    /**
+     * Returns the secret of the request's token, or else the agent's default token; empty for none.
+     * An oversized secret is truncated and not rejected, because proxies add large bearer tokens
+     * that must not matter while ACLs are disabled.
+     */
     public String secret(QueryString query, UnaryOperator<@Nullable String> headers) {
         String secret = sent(query, headers);
-        return secret.isEmpty() ? own.secret(TokenUse.DEFAULT) : secret;
+        return secret.isEmpty()
+                ? own.secret(TokenUse.DEFAULT)
+                : Strings.truncate(secret, RequestLimits.MAX_TOKEN_LENGTH);
     }
 
     /** The secret that a request came with; empty for none. */
@@ -177,9 +190,7 @@ public final class TokenRights {
         if (knows(secret)) {
             return;
         }
-        if (tokens.size() > MOST) {
-            throw new ApiException(ApiException.Kind.OVERLOADED, "too many tokens are in use");
-        }
+        makeRoom();
         Known known = tokens.computeIfAbsent(secret, Known::new);
         known.begin();
         try {
@@ -191,6 +202,20 @@ public final class TokenRights {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw ApiException.noLeader();
+        }
+    }
+
+    /**
+     * Evicts the least recently used tokens while the cache is full. Secrets that the servers have
+     * not confirmed go first, because any client can invent them.
+     */
+    private synchronized void makeRoom() {
+        while (tokens.size() >= MAX_TOKENS) {
+            tokens.values().stream()
+                    .min(
+                            Comparator.comparing(Known::isConfirmed)
+                                    .thenComparingLong(each -> each.used))
+                    .ifPresent(Known::evict);
         }
     }
 
@@ -222,6 +247,7 @@ public final class TokenRights {
         private final String secret;
         private final CompletableFuture<Boolean> first = new CompletableFuture<>();
         private final AtomicBoolean begun = new AtomicBoolean();
+        private final FutureTask<Boolean> following = new FutureTask<>(this::follow, true);
         private volatile @Nullable Authorizer rights;
         private volatile @Nullable Grant grant;
         private volatile boolean cutOff;
@@ -233,8 +259,20 @@ public final class TokenRights {
 
         void begin() {
             if (begun.compareAndSet(false, true)) {
-                executor.execute(this::follow);
+                executor.execute(following);
             }
+        }
+
+        boolean isConfirmed() {
+            Grant known = grant;
+            return known != null && !known.accessorId().equals(Tokens.UNKNOWN_ACCESSOR);
+        }
+
+        void evict() {
+            tokens.remove(secret, this);
+            following.cancel(true);
+            first.completeExceptionally(
+                    new ApiException(ApiException.Kind.OVERLOADED, "too many tokens are in use"));
         }
 
         @Nullable Authorizer rights() {

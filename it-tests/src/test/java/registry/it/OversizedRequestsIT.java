@@ -1,0 +1,142 @@
+package registry.it;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.net.URLEncoder;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import registry.api.client.RegistryClient;
+
+/**
+ * Anonymous requests with ever new long names must not accumulate in an agent or a server. Each
+ * flood sends more data than fits in the heap.
+ */
+final class OversizedRequestsIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final String ROOT = "root";
+
+    /** Makes Java store a string with two bytes per character. */
+    private static final String WIDE = "\u0100";
+
+    private static LauncherProcess server;
+    private static LauncherProcess client;
+
+    @BeforeAll
+    static void start() throws Exception {
+        int[] ports = Ports.free(5);
+        server =
+                LauncherProcess.agent()
+                        .ports(ports)
+                        .denyByDefault("initial_management", ROOT)
+                        .environment("REGISTRY_HEAP", "96m")
+                        .start();
+        client =
+                LauncherProcess.agent()
+                        .with("node_name", "c1")
+                        .with("server", false)
+                        .without("bootstrap_expect")
+                        .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                        .with(
+                                "services",
+                                List.of(
+                                        Map.of(
+                                                "name",
+                                                "oversized",
+                                                "tags",
+                                                List.of("x".repeat(40_000)),
+                                                "token",
+                                                ROOT),
+                                        Map.of("name", "web", "token", ROOT)))
+                        .denyByDefault("agent", ROOT)
+                        .environment("REGISTRY_HEAP", "96m")
+                        .start();
+        await().atMost(TIMEOUT)
+                .until(() -> client.client().get("/v1/catalog/nodes", TIMEOUT).isOk());
+    }
+
+    @AfterAll
+    static void stop() {
+        client.close();
+        server.close();
+    }
+
+    @AfterEach
+    void legitimateWriteStillSucceeds() throws Exception {
+        assertThat(client.client().put("/v1/kv/key", new byte[1], TIMEOUT).text())
+                .isEqualTo("true");
+        assertThat(server.log() + client.log()).doesNotContain("OutOfMemoryError");
+    }
+
+    private static RegistryClient anonymous(LauncherProcess agent) {
+        return new RegistryClient(agent.client().agent(), null);
+    }
+
+    @Test
+    void survivesDeniedRequestsWithLongNames() throws Exception {
+        try (RegistryClient attacker = anonymous(client)) {
+            for (int i = 0; i < 60; i++) {
+                byte[] session =
+                        ("{\"Node\":\"" + i + WIDE + "a".repeat(1_000_000) + "\"}").getBytes(UTF_8);
+                assertThat(attacker.put("/v1/session/create", session, TIMEOUT).status())
+                        .isEqualTo(403);
+            }
+        }
+    }
+
+    @Test
+    void survivesReadsWithLongParameters() throws Exception {
+        String tag = URLEncoder.encode(WIDE, UTF_8) + "a".repeat(60_000);
+        try (RegistryClient attacker = anonymous(server)) {
+            for (int i = 0; i < 800; i++) {
+                assertThat(attacker.get("/v1/health/service/x?tag=" + i + tag, TIMEOUT).text())
+                        .isEqualTo("[]");
+            }
+        }
+    }
+
+    @Test
+    void survivesBodiesWithLongFieldNames() throws Exception {
+        String suffix = WIDE + "a".repeat(40_000);
+        try (RegistryClient attacker = anonymous(server)) {
+            for (int i = 0; i < 60; i++) {
+                String body =
+                        IntStream.range(20 * i, 20 * i + 20)
+                                .mapToObj(field -> "\"" + field + suffix + "\":1")
+                                .collect(Collectors.joining(",", "{", "}"));
+                assertThat(attacker.put("/v1/session/create", body.getBytes(UTF_8), TIMEOUT).text())
+                        .contains("unknown field");
+            }
+        }
+    }
+
+    @Test
+    void rejectedServiceDoesNotBlockOtherServices() throws Exception {
+        await().atMost(TIMEOUT).until(() -> client.log().contains("Invalid Tags"));
+        await().atMost(TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(client.client().get("/v1/catalog/services", TIMEOUT).text())
+                                .contains("web")
+                                .doesNotContain("oversized"));
+    }
+
+    @Test
+    void agentRejectsRegistrationThatServersWouldReject() throws Exception {
+        byte[] service =
+                ("{\"Name\":\"api\",\"Address\":\"" + "a".repeat(5000) + "\"}").getBytes(UTF_8);
+        RegistryClient.Answer response =
+                client.client().put("/v1/agent/service/register", service, TIMEOUT);
+        assertThat(response.status()).isEqualTo(400);
+        assertThat(response.text())
+                .startsWith("Invalid Address")
+                .endsWith("(5000 > 4096 characters)");
+    }
+}

@@ -1,0 +1,51 @@
+package registry.agent.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.junit.jupiter.api.Test;
+import registry.api.json.Json;
+import registry.server.acl.DefaultPolicy;
+import registry.server.acl.Grant;
+import registry.server.rpc.Answer;
+import registry.server.rpc.ServerRequest;
+import registry.server.token.Tokens;
+
+/** With the default policy {@code warn}, the servers accept every secret that a client invents. */
+class TokenCacheTest {
+    /** The secrets for which the agent holds a blocking query. */
+    private final Set<String> watched = ConcurrentHashMap.newKeySet();
+
+    private Answer grant(ServerRequest request) throws InterruptedException {
+        if (request.minIndex() > 0) {
+            watched.add(request.token());
+            try {
+                Thread.currentThread().join();
+            } finally {
+                watched.remove(request.token());
+            }
+        }
+        String accessor = request.token().equals("valid") ? "accessor" : Tokens.UNKNOWN_ACCESSOR;
+        return Answer.json(Json.write(new Grant(accessor, List.of(), DefaultPolicy.WARN, "")))
+                .withIndex(1);
+    }
+
+    @Test
+    void evictsInventedSecretsBeforeValidTokens() throws Exception {
+        try (var api = new TestApi(TestApi.config("{\"acl\": {\"enabled\": true}}"), this::grant)) {
+            api.http.start();
+            api.send("GET", "/v1/agent/self?token=valid");
+            api.send("GET", "/v1/agent/self?token=" + "x".repeat(10_000));
+            await().until(() -> watched.contains("x".repeat(1024)));
+            for (int i = 0; i < 2100; i++) {
+                assertThat(api.send("GET", "/v1/agent/checks?token=" + i).status()).isEqualTo(200);
+            }
+
+            await().untilAsserted(
+                            () -> assertThat(watched).contains("valid", "2099").hasSize(2048));
+        }
+    }
+}

@@ -1,0 +1,87 @@
+package registry.server.leader;
+
+import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
+import registry.api.HealthCheck;
+import registry.server.catalog.CatalogOp;
+import registry.server.catalog.CatalogTable;
+import registry.server.catalog.Instance;
+import registry.server.rpc.Proposer;
+import registry.server.state.Op;
+import registry.server.state.State;
+import registry.server.state.StateStore;
+import registry.server.state.StateView;
+import registry.server.state.Tx;
+import registry.server.txn.TxnOp;
+
+/**
+ * Limits the size of an instance's tags multiplied by the number of its checks. Checks share the
+ * tags in memory, where {@link GrowthLimit} does not notice them, but each check repeats them in
+ * snapshots and responses. An instance that already exceeds the limit may stay as large as it is.
+ */
+public record RepeatedTagsLimit(Proposer next, StateStore store) implements Proposer {
+    private static final long MAX_LENGTH = 1 << 20;
+
+    /** The quotes and the comma around a tag in JSON. */
+    private static final int TAG_OVERHEAD = 3;
+
+    @Override
+    public Object propose(Op op) {
+        if (op instanceof CatalogOp.Register
+                || op instanceof TxnOp txn
+                        && txn.txn().ops().stream()
+                                .anyMatch(step -> step.service() != null || step.check() != null)) {
+            check(op, store.current());
+        }
+        return next.propose(op);
+    }
+
+    private static void check(Op op, State before) {
+        var trial = new Tx(before, before.index() + 1, before.time());
+        try {
+            op.apply(trial);
+        } catch (ApiException e) {
+            return; // The state machine reports the error.
+        }
+        for (Instance instance : changedInstances(trial)) {
+            long length = repeatedLength(trial, instance);
+            Instance old = before.get(CatalogTable.INSTANCES, instance.key());
+            if (length > MAX_LENGTH && length > repeatedLength(before, old)) {
+                throw ApiException.badRequest(
+                        "Invalid service \"%s\": its tags, repeated in each of its checks, are too long (%d > %d characters); use fewer tags or checks",
+                        instance.service().id(), length, MAX_LENGTH);
+            }
+        }
+    }
+
+    private static Set<Instance> changedInstances(Tx trial) {
+        Set<Instance> changed = Collections.newSetFromMap(new IdentityHashMap<>());
+        for (Tx.Change<?> change : trial.placed()) {
+            Instance instance =
+                    switch (change.row()) {
+                        case Instance placed -> placed;
+                        case HealthCheck check ->
+                                CatalogTable.instance(trial, check.node(), check.serviceId());
+                        default -> null;
+                    };
+            if (instance != null) {
+                changed.add(instance);
+            }
+        }
+        return changed;
+    }
+
+    private static long repeatedLength(StateView state, @Nullable Instance instance) {
+        if (instance == null) {
+            return 0;
+        }
+        long tagsLength =
+                instance.service().tags().stream()
+                        .mapToLong(tag -> tag.length() + TAG_OVERHEAD)
+                        .sum();
+        return tagsLength * CatalogTable.ownChecks(state, instance).size();
+    }
+}

@@ -1,0 +1,176 @@
+package registry.server.rpc;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.lang.reflect.Method;
+import java.lang.reflect.RecordComponent;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
+import registry.api.CatalogDeregistration;
+import registry.api.KvWrite;
+import registry.api.Txn;
+import registry.api.compat.GoNames;
+
+/**
+ * The limits on data that a new request stores. The check visits every field of a record by
+ * reflection, so a new field or command is limited without further code.
+ *
+ * <p>The limits never apply to log replay, snapshot restore, import or ACL replication. Operations
+ * that only read or delete are exempt, so data that exceeds a limit can still be removed.
+ */
+public final class FieldLimits {
+    /** The limit for map keys and for every string that is not listed below, in characters. */
+    public static final int MAX_NAME_LENGTH = 4 << 10;
+
+    /** The limit for the elements of a list or map. */
+    public static final int MAX_ELEMENTS = 4 << 10;
+
+    static final int MAX_LONG_FIELD_LENGTH = 32 << 10;
+    static final int MAX_TEXT_LENGTH = 1 << 20;
+
+    /** The limit for all tags of a service together. Every check of the service repeats them. */
+    static final int MAX_TAGS_LENGTH = 128 << 10;
+
+    /** The limit for free-form JSON. It leaves room for the levels that a response adds. */
+    static final int MAX_JSON_DEPTH = 32;
+
+    private static final Set<String> LONG_FIELDS =
+            Set.of(
+                    "Key",
+                    "Tags",
+                    "ServiceTags",
+                    "Meta",
+                    "NodeMeta",
+                    "Proxy",
+                    "Connect",
+                    "HTTP",
+                    "Header",
+                    "ScriptArgs");
+    private static final Set<String> TEXT_FIELDS =
+            Set.of("Output", "Notes", "Body", "Description", "Rules");
+
+    private record Field(String name, Method accessor, int maxLength) {
+        static Field of(RecordComponent component) {
+            String name = GoNames.of(component);
+            int maxLength =
+                    TEXT_FIELDS.contains(name)
+                            ? MAX_TEXT_LENGTH
+                            : LONG_FIELDS.contains(name) ? MAX_LONG_FIELD_LENGTH : MAX_NAME_LENGTH;
+            return new Field(name, component.getAccessor(), maxLength);
+        }
+
+        @Nullable Object valueIn(Record record) {
+            try {
+                return accessor.invoke(record);
+            } catch (ReflectiveOperationException e) {
+                throw new IllegalStateException(e);
+            }
+        }
+    }
+
+    private static final ClassValue<List<Field>> FIELDS =
+            new ClassValue<>() {
+                @Override
+                protected List<Field> computeValue(Class<?> type) {
+                    return Stream.of(type.getRecordComponents()).map(Field::of).toList();
+                }
+            };
+
+    private FieldLimits() {}
+
+    /** Returns a proposer that checks each command before it passes the command to {@code next}. */
+    public static Proposer enforcedOn(Proposer next) {
+        return op -> {
+            check((Record) op);
+            return next.propose(op);
+        };
+    }
+
+    /**
+     * Checks all fields of a public record, recursively.
+     *
+     * @throws ApiException BAD_REQUEST that names the field and its limit
+     */
+    public static void check(Record record) {
+        if (storesNothing(record)) {
+            return;
+        }
+        for (Field field : FIELDS.get(record.getClass())) {
+            check(field, field.valueIn(record));
+        }
+    }
+
+    private static boolean storesNothing(Record record) {
+        return switch (record) {
+            case CatalogDeregistration _ -> true;
+            case KvWrite write -> write.verb().isDelete();
+            case Txn.Kv kv -> isLookup(kv.verb());
+            case Txn.OfNode node -> isLookup(node.verb());
+            case Txn.OfService service -> isLookup(service.verb());
+            case Txn.OfCheck check -> isLookup(check.verb());
+            default -> false;
+        };
+    }
+
+    private static boolean isLookup(String verb) {
+        return verb.startsWith("get") || verb.startsWith("check") || verb.startsWith("delete");
+    }
+
+    private static void check(Field field, @Nullable Object value) {
+        switch (value) {
+            case String text -> RequestLimits.checkLength(field.name(), text, field.maxLength());
+            case Record record -> check(record);
+            case JsonNode json -> checkJson(field, json, 0);
+            case Collection<?> elements -> {
+                checkCount(field, elements.size());
+                elements.forEach(element -> check(field, element));
+                if (field.name().equals("Tags")) {
+                    checkTags(elements);
+                }
+            }
+            case Map<?, ?> map -> {
+                checkCount(field, map.size());
+                map.forEach((key, element) -> {
+                    checkKey(field, key.toString());
+                    check(field, element);
+                });
+            }
+            case null, default -> {}
+        }
+    }
+
+    private static void checkJson(Field field, JsonNode json, int depth) {
+        if (depth > MAX_JSON_DEPTH) {
+            throw ApiException.badRequest(
+                    "Invalid %s: nested more than %d levels deep", field.name(), MAX_JSON_DEPTH);
+        }
+        check(field, json.textValue());
+        checkCount(field, json.size());
+        json.fieldNames().forEachRemaining(key -> checkKey(field, key));
+        json.forEach(child -> checkJson(field, child, depth + 1));
+    }
+
+    private static void checkKey(Field field, String key) {
+        RequestLimits.checkLength("key in " + field.name(), key, MAX_NAME_LENGTH);
+    }
+
+    private static void checkCount(Field field, int count) {
+        if (count > MAX_ELEMENTS) {
+            throw ApiException.badRequest(
+                    "Invalid %s: too many elements (%d > %d)", field.name(), count, MAX_ELEMENTS);
+        }
+    }
+
+    private static void checkTags(Collection<?> tags) {
+        long length = tags.stream().mapToLong(tag -> tag.toString().length()).sum();
+        if (length > MAX_TAGS_LENGTH) {
+            throw ApiException.badRequest(
+                    "Invalid Tags: too long in total (%d > %d characters)",
+                    length, MAX_TAGS_LENGTH);
+        }
+    }
+}
