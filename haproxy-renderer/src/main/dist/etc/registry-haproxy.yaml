@@ -68,6 +68,7 @@ services:
     # health: passing             # warning: instances with a warning check take traffic too
     # weights: registration       # equal: all the same
     # split: [{tags: [canary], percent: 5}]   # fixed percentages for subsets of the instances
+    # single_writer: false        # true: all traffic goes to one instance, the same in every HAProxy
     # drain: 30s                  # how long connections to an instance that leaves may last
     # on_empty: keep              # all critical: keep the last ones, drop them, or {after: 30s}
     # check: {path: /health, expect: 200-399, interval: 500ms, fast_interval: 200ms, fall: 2, rise: 1}

@@ -1,5 +1,6 @@
 package registry.haproxy;
 
+import registry.haproxy.config.RendererConfig.ServiceConfig;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -41,11 +42,17 @@ final class CheckCommand {
         System.out.println(file + " is right: services=" + input.services().size());
         var renderer = new ConfigRenderer(config);
         config.services().stream()
-                .filter(renderer::isFirst)
+                .filter(service -> renderer.isFirst(service) && !service.singleWriter())
                 .forEach(service ->
                         System.err.printf(
-                                "%s: warning: services.%s: \"balance first\" may choose another instance in another HAProxy: docs/haproxy.md, One writer%n",
+                                "%s: warning: services.%s: \"balance first\" may choose another instance in another HAProxy; use \"single_writer: true\" instead%n",
                                 file, service.key()));
+        if (config.haproxy().masterSocket() == null
+                && config.services().stream().anyMatch(ServiceConfig::singleWriter)) {
+            System.err.printf(
+                    "%s: warning: single_writer cannot close connections in old workers without haproxy.master_socket or run -exec%n",
+                    file);
+        }
         boolean filters = input.publish().stream().anyMatch(rule -> rule.has("filter"));
         try {
             // Warns of what selects nothing. Only the registry understands a filter.

@@ -61,6 +61,9 @@ public final class CatalogWatches implements AutoCloseable {
         service.nodeMeta().forEach((key, value) -> query.add("node-meta", key + ":" + value));
         query.addGiven("filter", Objects.requireNonNullElse(service.filter(), ""));
         query.addGiven("dc", Objects.requireNonNullElse(service.datacenter(), ""));
+        if (service.singleWriter()) {
+            query.add("passing-index", "1");
+        }
         return UrlQuery.path("/v1/health/service/", service.service()) + query.encoded();
     }
 

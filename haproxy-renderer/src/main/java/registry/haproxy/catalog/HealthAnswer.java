@@ -1,5 +1,6 @@
 package registry.haproxy.catalog;
 
+import java.util.stream.Stream;
 import java.util.stream.Collectors;
 import registry.haproxy.config.RendererConfig.Subset;
 import com.fasterxml.jackson.core.JsonProcessingException;
@@ -62,9 +63,20 @@ public record HealthAnswer(
                 .collect(Collectors.toSet());
     }
 
+    /**
+     * Returns the address of an entry.
+     *
+     * @throws IllegalArgumentException with the reason, if the registration cannot be used
+     */
+    private static InstanceAddress validate(JsonNode entry, ServiceConfig service) {
+        refuseBadName(entry.path("Service").path("ID").asText());
+        refuseBadName(entry.path("Node").path("Node").asText());
+        return InstanceAddress.of(entry, service);
+    }
+
     private static Optional<InstanceAddress> validAddress(JsonNode entry, ServiceConfig service) {
         try {
-            return Optional.of(InstanceAddress.of(entry, service));
+            return Optional.of(validate(entry, service));
         } catch (IllegalArgumentException e) {
             return Optional.empty();
         }
@@ -81,14 +93,13 @@ public record HealthAnswer(
         Set<Endpoint> failing = new HashSet<>();
         Set<Endpoint> others = new HashSet<>();
         List<SkippedInstance> skipped = new ArrayList<>();
-        for (JsonNode entry : entries) {
+        for (JsonNode entry :
+                service.singleWriter() ? withoutStandbys(entries, service) : entries) {
             String node = entry.path("Node").path("Node").asText();
             String id = entry.path("Service").path("ID").asText();
             String name = Printable.of(node + "/" + id);
             try {
-                refuseBadName(id);
-                refuseBadName(node);
-                InstanceAddress address = InstanceAddress.of(entry, service);
+                InstanceAddress address = validate(entry, service);
                 if (address.isHostname() && !hasMeta(entry, service)) {
                     continue; // The names of instances that are not selected are not resolved.
                 }
@@ -112,6 +123,30 @@ public record HealthAnswer(
                 Comparator.comparing(DesiredServer::name)
                         .thenComparing(m -> m.endpoint().toString()));
         return new HealthAnswer(List.copyOf(sorted), failing, others, List.copyOf(skipped));
+    }
+
+    /**
+     * Returns the writer and the invalid entries, which are reported as skipped. The choice does
+     * not depend on whether a host name resolves, because that differs by host.
+     */
+    private static List<JsonNode> withoutStandbys(List<JsonNode> entries, ServiceConfig service) {
+        Map<Boolean, List<JsonNode>> byValidity =
+                entries.stream()
+                        .collect(
+                                Collectors.partitioningBy(
+                                        entry -> validAddress(entry, service).isPresent()));
+        Optional<JsonNode> writer =
+                byValidity.getOrDefault(true, List.of()).stream()
+                        .filter(entry -> hasMeta(entry, service) && isPassing(entry))
+                        .min(WriterOrder.of(service));
+        return Stream.concat(writer.stream(), byValidity.getOrDefault(false, List.of()).stream())
+                .toList();
+    }
+
+    private static boolean isPassing(JsonNode entry) {
+        return entry.path("Checks")
+                .valueStream()
+                .allMatch(check -> check.path("Status").asText().equals(HealthCheck.PASSING));
     }
 
     /**

@@ -72,7 +72,8 @@ public final class InputReader {
     public static RendererConfig parse(Path file, String text) {
         var input = new InputFile(file, text);
         Path folder = Objects.requireNonNullElse(file.toAbsolutePath().getParent(), Path.of("/"));
-        JsonNode document = new InputSchema(input, folder).complete(input.read());
+        JsonNode given = input.read();
+        JsonNode document = new InputSchema(input, folder).complete(given.deepCopy());
         input.refuseProblems();
         var root = (ObjectNode) document;
         var reader = new InputReader(input);
@@ -82,6 +83,7 @@ public final class InputReader {
         try {
             RendererConfig config = MAPPER.treeToValue(root, RendererConfig.class);
             reader.refuseConflicts(config);
+            new IneffectiveSettings(input, given, config).report();
             input.refuseProblems();
             return config;
         } catch (JsonProcessingException e) {
@@ -116,6 +118,9 @@ public final class InputReader {
             check.putIfAbsent(
                     "expect", TextNode.valueOf(check.has("path") ? "200-399" : "200-499"));
             check.putIfAbsent("path", TextNode.valueOf("/"));
+            if (service.get("single_writer").booleanValue()) {
+                IneffectiveSettings.IMPLIED_BY_SINGLE_WRITER.forEach(service::put);
+            }
             JsonNode onEmpty = service.get("on_empty");
             service.put(
                     "on_empty",

@@ -178,6 +178,7 @@ public record RendererConfig(
             String health,
             String weights,
             List<Subset> split,
+            boolean singleWriter,
             Duration onEmpty,
             Duration drain,
             List<String> frontend,

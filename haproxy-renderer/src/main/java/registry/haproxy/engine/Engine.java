@@ -236,7 +236,7 @@ public final class Engine implements Runnable {
                 schedule.nothingRefused();
             }
             growBackends(plans, actual, problems);
-            apply(session, SlotPlan.changes(plans), problems);
+            apply(session, SlotPlan.changes(WriterHandover.withoutNewWriters(plans)), problems);
             if (all) {
                 apply(session, unanswered(session, actual), problems);
                 schedule.lookAtServersAfter(Schedule.SERVERS);
@@ -246,11 +246,18 @@ public final class Engine implements Runnable {
                 apply(session, renderer.routes().changes(session, actual.keySet()), problems);
                 endInOldWorkers(actual);
                 serveStructure(session, quiet ? actual : look(session));
+                if (!reloader.isPending()) {
+                    apply(
+                            session,
+                            WriterHandover.advance(plans, session, reloader.master()),
+                            problems);
+                }
                 inspect(session, problems);
                 schedule.lookAtAllAfter(quiet ? Schedule.FULL : Schedule.SERVERS);
             }
             if (reloader.isPending()
                     || plans.stream().anyMatch(SlotPlan::isMakingRoom)
+                    || plans.stream().anyMatch(WriterHandover::isPending)
                     || !isReady()) {
                 schedule.lookAtAllSoon();
             }

@@ -121,6 +121,10 @@ public final class SlotLayout {
                     members.isPresent() ? left.remove(slot.endpoint()) : slot.asMember();
             places.set(at, Optional.ofNullable(member));
         }
+        if (service.singleWriter() && !slots.isEmpty()) {
+            // A reload must not put a new writer into service before WriterHandover does.
+            left.clear();
+        }
         int at = 0;
         for (DesiredServer member : left.values()) {
             while (at < count && places.get(at).isPresent()) {

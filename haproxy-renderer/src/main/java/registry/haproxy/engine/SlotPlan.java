@@ -132,8 +132,13 @@ public record SlotPlan(
                 }
             } else if (slot.isInService()) {
                 plan.outs.add(Change.out(service.key(), slot));
+                if (service.singleWriter()) {
+                    plan.outs.add(Change.shutdown(service.key(), slot));
+                }
             } else if (slot.isUnused() || !isConnected.test(slot)) {
                 idle.add(slot);
+            } else if (service.singleWriter()) {
+                plan.outs.add(Change.shutdown(service.key(), slot));
             } else if (slot.sinceChange() > Math.max(LINGER_SECONDS, service.drain().toSeconds())
                     || expired.contains(slot.endpoint())) {
                 plan.frees.add(Change.shutdown(service.key(), slot));
@@ -169,6 +174,7 @@ public record SlotPlan(
                                 : Change.free(service.key(), slot))
                 .forEach(plan.frees::add);
         if (!plan.ins.isEmpty()
+                && !service.singleWriter()
                 && plan.unplaced.isEmpty()
                 && slots.stream().noneMatch(slot -> stays(slot, wanted))) {
             // Not a moment without any: these outs wait for their successors.

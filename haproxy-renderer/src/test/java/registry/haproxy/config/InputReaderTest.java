@@ -205,8 +205,8 @@ class InputReaderTest {
     void everyKeyIsRead() {
         String text =
                 """
-                agents: ["unix:///run/a.sock"]
-                agents_tls: {ca: ca.pem, certificate: a.pem, key: a.key, name: a, verify: none}
+                agents: ["unix:///run/a.sock", "https://a"]
+                agents_tls: {ca: ca.pem, certificate: a.pem, key: a.key, name: a, verify: required}
                 token: t
                 wait: 5s
                 data_dir: d
@@ -224,7 +224,6 @@ class InputReaderTest {
                     datacenter: dc2
                     backup: dc3
                     port: 8080
-                    port_from_meta: p
                     hostnames: true
                     resolve_interval: 1s
                     split: [{percent: 5, tags: t, meta: {a: b}, node_meta: {c: d}}]
@@ -232,15 +231,16 @@ class InputReaderTest {
                     bind: ":2"
                     tls: {certificate: c.pem, client_ca: ca.pem, alpn: h2, options: o}
                     route: {frontend: f, hosts: A.example.org, paths: /p}
-                    balance: leastconn
-                    servers: dynamic
+                    balance: random
+                    servers: slots
+                    single_writer: false
                     slots: 3
                     health: warning
                     weights: equal
                     drain: 1s
                     on_empty: drop
-                    check: {type: tcp, method: HEAD, path: /x, host: h, expect: "200", interval: 1s, fast_interval: 1s, timeout: 1s, fall: 3, rise: 3}
-                    server_tls: {verify: none, ca: /c.pem, name: n, certificate: x.pem}
+                    check: {type: http, method: HEAD, path: /x, host: h, expect: "200", interval: 1s, fast_interval: 1s, timeout: 1s, fall: 3, rise: 3}
+                    server_tls: {verify: required, ca: /c.pem, name: n, certificate: x.pem}
                     server_options: maxconn 1
                     frontend: x
                     backend: y
@@ -248,7 +248,7 @@ class InputReaderTest {
         RendererConfig config = InputReader.parse(YAML, text);
         // What the backup adds has no entrance.
         String read = config.toString().replace(config.services().getLast().toString(), "");
-        assertThat(read.replace("template=null, ", "").replace("leftOut=[]", ""))
+        assertThat(read.replaceAll("(template|portFromMeta)=null, ", "").replace("leftOut=[]", ""))
                 .contains("certificate=/etc/c.pem", "ca=/c.pem", "listen=[::1]")
                 .doesNotContain("=null,", "=[]", "={}", "=,");
         assertThat(config.services().getFirst().routes().getFirst().keys())

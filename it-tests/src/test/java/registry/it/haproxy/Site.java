@@ -1,5 +1,6 @@
 package registry.it.haproxy;
 
+import java.util.function.Consumer;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
@@ -50,6 +51,7 @@ final class Site implements AutoCloseable {
     private Process haproxy;
     private String token = "";
     private int named;
+    private boolean ownsAgents = true;
 
     /** A backend's process, its name in the registry and its port. */
     record Instance(String id, int port, Process process) {}
@@ -108,6 +110,30 @@ final class Site implements AutoCloseable {
         return site;
     }
 
+    /**
+     * Starts {@code registry-haproxy} and HAProxy without backends and without periodic reloads.
+     *
+     * @param agent is not closed with the site, so that several sites can share it
+     * @param configure writes the configuration file
+     */
+    static Site start(Path folder, LauncherProcess agent, Consumer<Site> configure) {
+        var site = new Site(folder);
+        site.agents.add(agent);
+        site.ownsAgents = false;
+        try {
+            configure.accept(site);
+            site.startCompanion();
+            await(() -> Files.exists(site.configFile()));
+            site.startHaproxy();
+            await(site::isInStep);
+        } catch (RuntimeException | Error e) {
+            String logs = site.logs();
+            site.close();
+            throw new AssertionError(logs, e);
+        }
+        return site;
+    }
+
     int front() {
         return front;
     }
@@ -152,6 +178,18 @@ final class Site implements AutoCloseable {
      * companion is not told.
      */
     void input(String services) {
+        writeInput(
+                "",
+                "services:\n" + (services.contains("\npublish:") ? services : services.indent(2)));
+    }
+
+    /**
+     * Writes the configuration file. A running {@code registry-haproxy} is not notified.
+     *
+     * @param haproxyKeys additional lines of the {@code haproxy} section
+     * @param sections the top-level sections that follow it
+     */
+    void writeInput(String haproxyKeys, String sections) {
         var text = new StringBuilder("agents:\n");
         agents.forEach(agent -> text.append("  - http://").append(agent.http()).append('\n'));
         text.append(token.isEmpty() ? "" : "wait: 1s\ntoken: " + token + "\n");
@@ -162,9 +200,8 @@ final class Site implements AutoCloseable {
                   config: haproxy.cfg
                   socket: admin.sock
                   master_socket: master.sock
-                services:
                 """);
-        text.append(services.contains("\npublish:") ? services : services.indent(2));
+        text.append(haproxyKeys.indent(2)).append(sections);
         try {
             Path next = Files.writeString(folder.resolve("input.new"), text);
             Files.move(next, inputFile(), StandardCopyOption.ATOMIC_MOVE);
@@ -203,6 +240,17 @@ final class Site implements AutoCloseable {
 
     void killCompanion() {
         kill(companion);
+    }
+
+    /** Stops {@code registry-haproxy} with SIGTERM and waits until it has exited. */
+    void stopCompanion() {
+        companion.destroy();
+        companion.onExit().join();
+    }
+
+    /** Returns whether the running {@code registry-haproxy} has written a report. */
+    boolean hasCompanionStarted() {
+        return report().replace(" ", "").contains("\"pid\":" + companion.pid() + ",");
     }
 
     boolean isCompanionAlive() {
@@ -258,6 +306,23 @@ final class Site implements AutoCloseable {
                         folder.resolve("master.sock") + ",level,admin,mode,600",
                         "-f",
                         configFile().toString());
+    }
+
+    /** Reloads HAProxy as an operator does, and waits for the new worker. */
+    void reloadHaproxy() {
+        long before = socket.workerPid();
+        Awaitility.await()
+                .atMost(PATIENCE)
+                .pollDelay(Duration.ZERO)
+                .ignoreExceptionsInstanceOf(ConditionTimeoutException.class)
+                .until(() -> {
+                    // HAProxy loses a request that arrives during another reload.
+                    socket.reload();
+                    Awaitility.await()
+                            .pollInterval(Duration.ofMillis(20))
+                            .until(() -> socket.workerPid() > 0 && socket.workerPid() != before);
+                    return true;
+                });
     }
 
     /** Ends master and workers as the out-of-memory killer does. */
@@ -468,7 +533,9 @@ final class Site implements AutoCloseable {
             killHaproxy();
         }
         instances.values().forEach(instance -> instance.process().destroyForcibly());
-        agents.forEach(LauncherProcess::close);
+        if (ownsAgents) {
+            agents.forEach(LauncherProcess::close);
+        }
         if (companion != null) {
             try {
                 if (!companion.waitFor(5, TimeUnit.SECONDS)) {

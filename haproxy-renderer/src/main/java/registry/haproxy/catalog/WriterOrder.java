@@ -1,0 +1,38 @@
+package registry.haproxy.catalog;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.Comparator;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+
+/**
+ * Orders the passing instances of a {@code single_writer} service. The first one is the writer.
+ *
+ * <p>The order depends only on Raft indexes in the health response, so every {@code
+ * registry-haproxy} gets the same result regardless of its clock, its start time and the responses
+ * that it has missed. An instance that becomes eligible has a higher index than all others, so it
+ * never replaces the current writer.
+ */
+final class WriterOrder {
+    private WriterOrder() {}
+
+    static Comparator<JsonNode> of(ServiceConfig service) {
+        return Comparator.<JsonNode>comparingLong(entry -> eligibleSince(entry, service))
+                .thenComparing(entry -> entry.path("Node").path("Node").asText())
+                .thenComparing(entry -> entry.path("Service").path("ID").asText());
+    }
+
+    private static long eligibleSince(JsonNode entry, ServiceConfig service) {
+        JsonNode instance = entry.path("Service");
+        // Consul does not report PassingIndex.
+        long index = entry.path("PassingIndex").asLong(instance.path("CreateIndex").asLong());
+        // The last change to a registration may be the one that made it match the selectors.
+        boolean hasFilter = service.filter() != null;
+        if (hasFilter || !service.tags().isEmpty() || !service.meta().isEmpty()) {
+            index = Math.max(index, instance.path("ModifyIndex").asLong());
+        }
+        if (hasFilter || !service.nodeMeta().isEmpty()) {
+            index = Math.max(index, entry.path("Node").path("ModifyIndex").asLong());
+        }
+        return index;
+    }
+}

@@ -1,0 +1,264 @@
+package registry.haproxy.config;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import registry.haproxy.config.RendererConfig.HaproxyConfig;
+
+/**
+ * Reports settings that are valid on their own but have no effect in combination with others. It
+ * examines the file as written, so a default value is never reported.
+ */
+final class IneffectiveSettings {
+    /** The values that {@code single_writer} sets. A file may repeat them but not change them. */
+    static final Map<String, String> IMPLIED_BY_SINGLE_WRITER =
+            Map.of(
+                    "on_empty", "drop",
+                    "drain", "0s",
+                    "weights", "equal",
+                    "health", "passing",
+                    "servers", "slots");
+
+    private static final String[] HTTP_CHECK_KEYS = {"path", "method", "host", "expect"};
+
+    private final InputFile input;
+    private final Section root;
+    private final RendererConfig config;
+
+    /** The directive, {@code backend} or {@code servers}, of each service in the template. */
+    private final Map<String, String> places;
+
+    /** The lines of each backend of the template, preceded by those of its defaults. */
+    private final Map<String, String> templateSections;
+
+    /** A mapping of the file and its path for error messages. */
+    private record Section(String path, JsonNode values) {
+        Section child(String key) {
+            return new Section(InputFile.join(path, key), values.path(key));
+        }
+
+        boolean has(String key) {
+            return values.has(key);
+        }
+
+        String text(String key) {
+            return values.path(key).asText();
+        }
+
+        /** Returns a value that may be written as one string or as a list, one item per line. */
+        String lines(String key) {
+            JsonNode value = values.path(key);
+            return String.join(
+                    "\n",
+                    value.isArray()
+                            ? value.valueStream().map(JsonNode::asText).toList()
+                            : List.of(value.asText()));
+        }
+    }
+
+    /**
+     * @param given the file without defaults; it must conform to the schema
+     */
+    IneffectiveSettings(InputFile input, JsonNode given, RendererConfig config) {
+        this.input = input;
+        this.root = new Section("", given);
+        this.config = config;
+        ConfigTemplate template = config.haproxy().template();
+        this.places = template == null ? Map.of() : template.places();
+        this.templateSections =
+                template == null ? Map.of() : ConfigTemplate.settings(template.text());
+    }
+
+    void report() {
+        if (config.agents().stream().noneMatch(agent -> agent.getScheme().equals("https"))) {
+            reject(root, "no address in agents starts with https://", "agents_tls");
+        }
+        checkVerification(root.child("agents_tls"));
+        checkHaproxy(root.child("haproxy"));
+        Section frontends = root.child("frontends");
+        frontends
+                .values()
+                .fieldNames()
+                .forEachRemaining(key -> checkFrontend(frontends.child(key)));
+        Section services = root.child("services");
+        services.values()
+                .fieldNames()
+                .forEachRemaining(key -> {
+                    checkBind(services.child(key));
+                    checkBackend(services.child(key), key);
+                });
+        JsonNode rules = root.values().path("publish");
+        for (int at = 0; at < rules.size(); at++) {
+            checkBackend(new Section("publish[" + at + "]", rules.get(at)), "");
+        }
+    }
+
+    private void checkHaproxy(Section section) {
+        HaproxyConfig haproxy = config.haproxy();
+        List<String> global = new ArrayList<>(haproxy.global());
+        ConfigTemplate template = haproxy.template();
+        if (template != null) {
+            global.addAll(template.global());
+            if (lastValue(template.text(), "@(defaults)").isEmpty()) {
+                reject(section, "the template has no @defaults line", "defaults", "timeout");
+            }
+        }
+        if (!lastValue(String.join("\n", global), "maxconn\\s+(\\S+)").isEmpty()) {
+            reject(section, "the global section sets maxconn", "max_connections");
+        }
+    }
+
+    private void checkFrontend(Section frontend) {
+        if (frontend.lines("bind").isEmpty()) {
+            reject(
+                    frontend,
+                    "without bind, the template defines this frontend",
+                    "tls",
+                    "default",
+                    "frontend");
+        } else if (!lastValue(frontend.lines("frontend"), "(default_backend)").isEmpty()) {
+            reject(frontend, "a line under frontend sets default_backend", "default");
+        }
+    }
+
+    private void checkBind(Section service) {
+        if (service.lines("bind").isEmpty()) {
+            reject(
+                    service,
+                    "the service has no bind; set it on the frontend that clients use",
+                    "tls",
+                    "frontend");
+        }
+    }
+
+    /**
+     * @param key the key of the service, or empty for a {@code publish} rule
+     */
+    private void checkBackend(Section service, String key) {
+        String lines = templateSections.getOrDefault(key, "");
+        if ("servers".equals(places.get(key))) {
+            String why = "the template defines this backend; set it in the section with @servers";
+            reject(service, why, "balance", "backend");
+            String mode = lastValue(lines, "mode\\s+(\\w+)");
+            if (!mode.isEmpty() && !mode.equals(service.text("mode"))) {
+                reject(service, "the template sets mode " + mode, "mode");
+            }
+        } else {
+            String balance = "balance " + service.values().path("balance").asText("roundrobin");
+            lines =
+                    String.join(
+                            "\n",
+                            root.child("haproxy").lines("defaults"),
+                            balance,
+                            service.lines("backend"));
+            if (!lastValue(service.lines("backend"), "(balance)").isEmpty()) {
+                reject(service, "a line under backend sets balance", "balance");
+            }
+        }
+        checkInstances(service);
+        checkWeights(service, lines);
+        checkHealthCheck(service.child("check"));
+        checkVerification(service.child("server_tls"));
+        if (service.values().path("single_writer").asBoolean()) {
+            checkSingleWriter(service);
+        }
+    }
+
+    private void checkInstances(Section service) {
+        if (service.text("servers").equals("dynamic")) {
+            reject(service, "\"servers: dynamic\" prepares no slots", "slots");
+        }
+        if (service.has("port")) {
+            reject(service, "port sets the port of all instances", "port_from_meta");
+        }
+        if (!service.values().path("hostnames").asBoolean()) {
+            reject(
+                    service,
+                    "host names are only resolved with \"hostnames: true\"",
+                    "resolve_interval");
+        }
+    }
+
+    /**
+     * @param lines the HAProxy directives that apply to the service's backend
+     */
+    private void checkWeights(Section service, String lines) {
+        String options = lines.replaceAll("#.*", "") + " " + service.text("server_options");
+        if (options.matches("(?s).*\\sagent-check\\b.*")) {
+            reject(
+                    service,
+                    "with agent-check, the instance's agent sets the weight",
+                    "split",
+                    "weights");
+        }
+        String balance = lastValue(lines, "balance\\s+([\\w-]+)");
+        boolean keepsPercentages =
+                switch (balance) {
+                    case "", "roundrobin", "random" -> true;
+                    case "leastconn", "first", "static-rr" -> false;
+                    default -> lastValue(lines, "hash-type\\s+(\\S+)").equals("consistent");
+                };
+        if (!keepsPercentages) {
+            String why =
+                    "\"balance %s\" cannot keep percentages; use roundrobin, random, or a hash with \"hash-type consistent\"";
+            reject(service, why.formatted(balance), "split");
+        }
+    }
+
+    private void checkHealthCheck(Section check) {
+        String type = check.text("type");
+        if (type.equals("tcp") || type.equals("none")) {
+            reject(check, "the check has the type " + type, HTTP_CHECK_KEYS);
+        }
+        if (type.equals("none")) {
+            reject(
+                    check,
+                    "the check has the type none",
+                    "interval",
+                    "fast_interval",
+                    "timeout",
+                    "fall",
+                    "rise");
+        }
+    }
+
+    private void checkVerification(Section tls) {
+        if (tls.text("verify").equals("none")) {
+            reject(tls, "\"verify: none\" accepts any certificate", "ca");
+        }
+    }
+
+    private void checkSingleWriter(Section service) {
+        reject(service, "single_writer uses only one instance", "balance", "split", "backup");
+        IMPLIED_BY_SINGLE_WRITER.forEach((key, value) -> {
+            if (!service.text(key).equals(value)) {
+                reject(service, "single_writer implies \"" + key + ": " + value + "\"", key);
+            }
+        });
+        if (service.text("datacenter").equals("any")) {
+            input.problem(
+                    service.child("datacenter").path(),
+                    "expected the name of a datacenter, because with \"any\" two HAProxys may choose different writers");
+        }
+    }
+
+    /** Reports each of the keys that the section has. */
+    private void reject(Section section, String why, String... keys) {
+        for (String key : keys) {
+            if (section.has(key)) {
+                input.problem(section.child(key).path(), "has no effect: " + why);
+            }
+        }
+    }
+
+    /** Returns group 1 of the last line that starts with the pattern, or an empty string. */
+    private static String lastValue(String lines, String pattern) {
+        return Pattern.compile("(?m)^\\s*" + pattern + "\\b")
+                .matcher(lines)
+                .results()
+                .map(line -> line.group(1))
+                .reduce("", (_, last) -> last);
+    }
+}
