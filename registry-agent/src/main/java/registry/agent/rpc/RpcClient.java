@@ -1,6 +1,5 @@
 package registry.agent.rpc;
 
-import registry.server.rpc.Freshness;
 import java.net.InetSocketAddress;
 import java.util.Collection;
 import java.util.HashMap;
@@ -20,6 +19,7 @@ import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.api.net.IpText;
 import registry.server.leader.Members;
+import registry.server.rpc.Freshness;
 import registry.server.rpc.RemoteServer;
 import registry.server.rpc.Router;
 import registry.server.rpc.RpcService;

@@ -1,7 +1,5 @@
 package registry.agent.rpc;
 
-import registry.server.rpc.Consistency;
-import registry.server.rpc.Freshness;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -36,8 +34,10 @@ import registry.server.dedup.RequestId;
 import registry.server.encryption.Admission.Role;
 import registry.server.leader.Members;
 import registry.server.rpc.Answer;
+import registry.server.rpc.Consistency;
 import registry.server.rpc.Content;
 import registry.server.rpc.Datacenters;
+import registry.server.rpc.Freshness;
 import registry.server.rpc.RemoteServer;
 import registry.server.rpc.RpcService;
 import registry.server.rpc.ServerClient;

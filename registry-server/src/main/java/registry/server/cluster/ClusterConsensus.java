@@ -144,6 +144,14 @@ public final class ClusterConsensus implements Consensus {
         if (!unreached.isEmpty()) {
             facts.put(VoterManager.UNREACHED, String.join(",", new TreeSet<>(unreached)));
         }
+        if (disk.isStalled()) {
+            facts.put(
+                    Members.DISK_STALLED,
+                    "writes to the data directory are stalled; check the disk");
+            if (!published.containsKey(Members.DISK_STALLED)) {
+                log.warn("disk write is stalled: data_dir={}", config.dataDir());
+            }
+        }
         if (!facts.equals(published)) {
             members.publish(facts);
             published = facts;

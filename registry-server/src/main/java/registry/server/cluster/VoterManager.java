@@ -54,6 +54,9 @@ final class VoterManager {
     /** When this leader may hand over because nobody reaches it; for the thread {@code cluster}. */
     private long handOverAt = System.nanoTime();
 
+    /** The last log index at the previous call of {@link #transferIfDiskStalled}. */
+    private long previousLastIndex = Long.MAX_VALUE;
+
     VoterManager(RaftDisk disk, ServerDirectory directory, ServerConfig config) {
         this.disk = disk;
         this.directory = directory;
@@ -69,6 +72,7 @@ final class VoterManager {
     void follow() {
         keepFor(UNREACHED_SECONDS);
         readySince.clear();
+        previousLastIndex = Long.MAX_VALUE;
     }
 
     private void keepFor(long seconds) {
@@ -99,8 +103,44 @@ final class VoterManager {
         return reached.size() > voters.size() / 2;
     }
 
-    /** Makes the next changes. True when there were some: there may be more. */
+    /**
+     * Transfers leadership away from a stalled disk. The followers can commit without the leader's
+     * disk, but only until its write queue is full.
+     *
+     * <p>This server cannot vote while its disk is stalled, so the voters with a working disk must
+     * be a quorum. Otherwise it remains the leader and continues to serve reads.
+     *
+     * @return whether a transfer has started
+     */
+    private boolean transferIfDiskStalled(JraftConsensus leading) {
+        long index = previousLastIndex;
+        previousLastIndex = leading.members().lastAppendedIndex();
+        if (!disk.isStalled()) {
+            return false;
+        }
+        Set<String> healthy = new HashSet<>(leading.members().aliveVoters());
+        healthy.removeIf(voter ->
+                voter.equals(disk.raftId())
+                        || reportsStalledDisk(voter)
+                        || !leading.members().hasAcknowledged(voter, index));
+        if (healthy.size() <= ids(leading, true).size() / 2
+                || !transferToSome(leading, healthy::contains)) {
+            return false;
+        }
+        log.warn("transferring leadership because the disk is stalled");
+        return true;
+    }
+
+    private boolean reportsStalledDisk(String raftId) {
+        Members.Peer member = directory.member(raftId);
+        return member != null && member.facts().containsKey(Members.DISK_STALLED);
+    }
+
+    /** Makes the next membership changes. Returns true if there were any, as more may follow. */
     boolean change(JraftConsensus leading) {
+        if (transferIfDiskStalled(leading)) {
+            return false;
+        }
         handOverIfUnreached(leading);
         long now = System.nanoTime();
         // A learner that gossip misses is removed: who is here still has been healthy all along.
@@ -205,7 +245,9 @@ final class VoterManager {
         others.remove(disk.raftId());
         others.removeIf(other -> {
             Members.Peer member = directory.member(other);
-            return member != null && member.state() != State.ALIVE || !fit.test(other);
+            return (member != null && member.state() != State.ALIVE)
+                    || reportsStalledDisk(other)
+                    || !fit.test(other);
         });
         for (String other : others) {
             try {

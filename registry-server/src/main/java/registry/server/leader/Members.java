@@ -14,6 +14,9 @@ public interface Members {
      */
     String WARNING = "warning:";
 
+    /** The warning that a server publishes while a write to its disk is stalled. */
+    String DISK_STALLED = WARNING + "disk_stalled";
+
     /** The fact of a failed member whose machine answers: only its agent has ended. */
     String ENDED = "ended";
 

@@ -91,7 +91,9 @@ public final class Autopilot {
         String status = member == null ? "none" : member.state().name().toLowerCase(Locale.ROOT);
         boolean healthy =
                 leader != null
-                        && status.equals("alive")
+                        && member != null
+                        && member.state() == Members.State.ALIVE
+                        && !member.facts().containsKey(Members.DISK_STALLED)
                         && (peer.leader()
                                 || each.answers()
                                         && each.lastContactMillis()

@@ -24,7 +24,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
-import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -100,14 +100,14 @@ public final class JraftConsensus implements AutoCloseable {
             throws IOException {
         this.config = config;
         this.disk = disk;
+        this.self = new PeerId(disk.raftId(), NO_PORT);
+        this.node = new RaftNode(EngineOptions.GROUP, self);
         var connections = new RaftConnections(disk.raftId(), transport, addresses);
         this.parts = new JraftServices(disk, connections);
         disk.founders().forEach(founder -> founders.add(new PeerId(founder, NO_PORT)));
         connections.connectOnly(Set.copyOf(disk.founders()));
         this.store = disk.log();
         this.snapshots = disk.snapshots();
-        this.self = new PeerId(disk.raftId(), NO_PORT);
-        this.node = new RaftNode(EngineOptions.GROUP, self);
         this.members = new RaftMembers(config, node, self, parts, listener);
         this.snapshotPolicy =
                 new SnapshotPolicy(config.options().raftSnapshotBytes(), this::askSnapshot);
@@ -129,6 +129,7 @@ public final class JraftConsensus implements AutoCloseable {
             throw new IOException("the Raft engine did not start, the log says why");
         }
         connections.onLeaderMessage(stateAge::refresh);
+        connections.rejectRequestsWhile(node::isStalled);
         parts.connections().engineRuns(true);
         if (store.isEmpty() && founders.size() > 1 && founders.getFirst().equals(self)) {
             Thread.ofVirtual().name("first-election").start(this::standFirst);
@@ -267,7 +268,7 @@ public final class JraftConsensus implements AutoCloseable {
     public SortedMap<String, String> stats() {
         SortedMap<String, String> stats = new TreeMap<>();
         stats.put("applied_index", String.valueOf(appliedIndex()));
-        stats.put("commit_index", String.valueOf(unlessStopped(node::getLastCommittedIndex)));
+        stats.put("commit_index", String.valueOf(indexOrApplied(node::getLastCommittedIndex)));
         stats.put("fsm_pending", String.valueOf(pending.get()));
         long lastContact = lastContactMillis();
         stats.put("last_contact", lastContact == Consensus.NEVER ? "never" : lastContact + "ms");
@@ -292,16 +293,12 @@ public final class JraftConsensus implements AutoCloseable {
     }
 
     private long appliedIndex() {
-        return unlessStopped(node::getLastAppliedLogIndex);
+        return indexOrApplied(node::getLastAppliedLogIndex);
     }
 
-    /** An index of the engine; that of the last applied command once it has stopped. */
-    private long unlessStopped(LongSupplier index) {
-        try {
-            return index.getAsLong();
-        } catch (IllegalStateException stopped) {
-            return machine.appliedIndex();
-        }
+    /** Returns an index from JRaft, or that of the last applied command if it is unavailable. */
+    private long indexOrApplied(Supplier<Long> index) {
+        return node.query(index, machine.appliedIndex());
     }
 
     private long snapshotIndex() {

@@ -36,6 +36,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import registry.api.os.Bytes;
@@ -88,6 +89,7 @@ final class RaftConnections implements AutoCloseable {
     private final CompletableFuture<Void> started = new CompletableFuture<>();
 
     private volatile Runnable onLeaderMessage = () -> {};
+    private volatile BooleanSupplier isEngineBlocked = () -> false;
 
     /** Platform threads: what they run syncs the log. */
     private final ExecutorService workers =
@@ -151,6 +153,11 @@ final class RaftConnections implements AutoCloseable {
     /** Sets the listener for incoming AppendEntries requests. The listener must not block. */
     void onLeaderMessage(Runnable listener) {
         onLeaderMessage = listener;
+    }
+
+    /** Rejects incoming requests while JRaft is blocked. Each would otherwise occupy a thread. */
+    void rejectRequestsWhile(BooleanSupplier isBlocked) {
+        isEngineBlocked = isBlocked;
     }
 
     /** On the leader: time since a peer's last answer; the maximum if it never answered. */
@@ -341,6 +348,10 @@ final class RaftConnections implements AutoCloseable {
                 RpcProcessor<?> processor, PeerConnection.Request request, Message message) {
             if (!engineRuns) {
                 request.refuse("Raft is stopping");
+                return;
+            }
+            if (isEngineBlocked.getAsBoolean()) {
+                request.refuse("the disk is stalled");
                 return;
             }
             Executor executor = processor.executor() == null ? workers : processor.executor();

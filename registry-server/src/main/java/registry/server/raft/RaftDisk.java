@@ -201,6 +201,11 @@ public final class RaftDisk {
         store.stop(4);
     }
 
+    /** See {@link NodeStore#isStalled}. */
+    public boolean isStalled() {
+        return store.isStalled();
+    }
+
     RaftLog log() {
         return log;
     }

@@ -44,7 +44,7 @@ public record RaftMembers(
 
     /** Raft ID of the leader as this server knows it; empty while there is none. */
     public String leaderId() {
-        PeerId leader = node.knownLeader();
+        PeerId leader = node.query(node::getLeaderId, PeerId.emptyPeer());
         return leader == null || leader.isEmpty() ? "" : leader.getIp();
     }
 
@@ -53,14 +53,12 @@ public record RaftMembers(
         String leader = leaderId();
         Configuration now = node.knownConfiguration();
         List<Peer> peers = new ArrayList<>();
-        if (now != null) {
-            for (PeerId voter : now.getPeers()) {
-                String id = voter.getIp();
-                peers.add(new Peer(id, "", "", id.equals(leader), true));
-            }
-            for (PeerId learner : now.getLearners()) {
-                peers.add(new Peer(learner.getIp(), "", "", false, false));
-            }
+        for (PeerId voter : now.getPeers()) {
+            String id = voter.getIp();
+            peers.add(new Peer(id, "", "", id.equals(leader), true));
+        }
+        for (PeerId learner : now.getLearners()) {
+            peers.add(new Peer(learner.getIp(), "", "", false, false));
         }
         return peers;
     }
@@ -105,6 +103,16 @@ public record RaftMembers(
     /** Raft IDs of the voters that have answered the leader within an election timeout. */
     public Set<String> aliveVoters() {
         return ids(node::listAlivePeers);
+    }
+
+    /** Returns the index of the last log entry, which may not be on the local disk yet. */
+    public long lastAppendedIndex() {
+        return node.query(node::getLastLogIndex, Long.MAX_VALUE);
+    }
+
+    /** Returns whether a follower has reported to this leader that the entry is on its disk. */
+    public boolean hasAcknowledged(String raftId, long index) {
+        return parts.connections().lastIndexOf(raftId) >= index;
     }
 
     /** Tells the other servers that this one leaves. */
@@ -170,21 +178,13 @@ public record RaftMembers(
                 .collect(Collectors.toSet());
     }
 
-    private static Set<String> ids(Supplier<List<PeerId>> peers) {
-        try {
-            return peers.get().stream().map(PeerId::getIp).collect(Collectors.toSet());
-        } catch (IllegalStateException noLongerLeader) {
-            return Set.of();
-        }
+    private Set<String> ids(Supplier<List<PeerId>> peers) {
+        return node.query(peers, List.of()).stream().map(PeerId::getIp).collect(Collectors.toSet());
     }
 
-    /** By the engine's own monotonic record of answered heartbeats. */
+    /** Returns whether this server is the leader and a quorum responds to its heartbeats. */
     boolean hearsQuorum() {
-        try {
-            return node.listAlivePeers().size() > node.listPeers().size() / 2;
-        } catch (IllegalStateException noLongerLeader) {
-            return false;
-        }
+        return node.query(() -> node.listAlivePeers().size() > node.listPeers().size() / 2, false);
     }
 
     /** The engine's own look ends in giving up when the last answer is as old as a timeout. */

@@ -4,10 +4,11 @@ import com.alipay.sofa.jraft.conf.Configuration;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.entity.PeerId;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A JRaft node whose leader and configuration can be read while its disk hangs.
+ * A JRaft node whose status can be read while its disk hangs.
  *
  * <p>JRaft holds the node's write lock while it syncs a new term or vote, and its getters wait for
  * that lock. Every request looks up the leader, so a server with a hung disk could otherwise not
@@ -19,36 +20,44 @@ final class RaftNode extends NodeImpl {
     /** Whether the last attempt to take the lock failed. Later attempts then do not wait. */
     private volatile boolean stalled;
 
-    private volatile @Nullable Configuration lastConfiguration;
+    private volatile Configuration lastConfiguration = new Configuration();
 
     RaftNode(String group, PeerId self) {
         super(group, self);
     }
 
-    /** Returns the leader, or null if there is none or this node is stalled. */
-    @Nullable PeerId knownLeader() {
+    /**
+     * Calls a getter of this node.
+     *
+     * @param fallback the result if the node is stalled, or if the getter rejects the call because
+     *     the node has stopped or is not the leader
+     */
+    <T extends @Nullable Object> T query(Supplier<T> getter, T fallback) {
         if (!tryReadLock()) {
-            return null;
+            return fallback;
         }
         try {
-            return getLeaderId();
+            return getter.get();
+        } catch (IllegalStateException wrongState) {
+            return fallback;
         } finally {
             readLock.unlock();
         }
     }
 
+    /** Returns whether the lock has been held for a long time and is still not available. */
+    boolean isStalled() {
+        return stalled && query(() -> false, true);
+    }
+
     /** Returns the configuration. While this node is stalled, it is the last one that was read. */
-    @Nullable Configuration knownConfiguration() {
-        if (!tryReadLock()) {
+    Configuration knownConfiguration() {
+        Configuration current = this.<@Nullable Configuration>query(this::getCurrentConf, null);
+        if (current == null) {
             return lastConfiguration;
         }
-        try {
-            Configuration current = getCurrentConf();
-            lastConfiguration = current;
-            return current;
-        } finally {
-            readLock.unlock();
-        }
+        lastConfiguration = current;
+        return current;
     }
 
     private boolean tryReadLock() {

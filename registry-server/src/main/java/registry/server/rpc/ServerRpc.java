@@ -1,10 +1,9 @@
 package registry.server.rpc;
 
-import registry.server.transport.PeerDialer;
-import java.util.Optional;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Supplier;
@@ -12,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.Member;
 import registry.api.net.IpText;
+import registry.server.transport.PeerDialer;
 import registry.server.transport.Protocol;
 import registry.server.transport.Transport;
 

@@ -1,6 +1,5 @@
 package registry.server.storage;
 
-import registry.api.os.DiskIo;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -13,6 +12,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.BiConsumer;
@@ -35,6 +36,7 @@ import org.rocksdb.WALRecoveryMode;
 import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
 import registry.api.os.Bytes;
+import registry.api.os.DiskIo;
 import registry.api.os.NonBlockingOutput;
 
 /**
@@ -58,6 +60,9 @@ public class NodeStore implements AutoCloseable {
 
     /** An empty row: writing it syncs everything written before. */
     private static final byte[] SYNC_ROW = utf8("sync");
+
+    /** The duration of a single write after which the disk is considered stalled. */
+    private static final long STALL_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     private static final long CACHE_BYTES = 4 << 20;
     private static final long LOG_MEMTABLE_BYTES = 4 << 20;
@@ -83,6 +88,9 @@ public class NodeStore implements AutoCloseable {
 
     /** Held by the one that syncs for all who wait in {@link #syncTo}. */
     private final ReentrantLock syncing = new ReentrantLock();
+
+    /** The {@link System#nanoTime} at which each running write started. */
+    private final Map<Thread, Long> runningWrites = new ConcurrentHashMap<>();
 
     private boolean closed;
 
@@ -256,11 +264,20 @@ public class NodeStore implements AutoCloseable {
      * process.
      */
     public void write(WriteBatch batch, boolean sync) {
+        runningWrites.put(Thread.currentThread(), System.nanoTime());
         try {
             commit(batch, sync);
         } catch (RocksDBException e) {
             throw halt("written", e);
+        } finally {
+            runningWrites.remove(Thread.currentThread());
         }
+    }
+
+    /** Returns whether a write has been waiting for the disk for several seconds. Never blocks. */
+    public boolean isStalled() {
+        long now = System.nanoTime();
+        return runningWrites.values().stream().anyMatch(start -> now - start > STALL_TIMEOUT_NANOS);
     }
 
     /** Where every write goes to disk. */

@@ -6,10 +6,13 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.ApiException;
 import registry.api.AutopilotConfig;
 import registry.server.TestServer;
@@ -84,6 +87,22 @@ class AutopilotTest {
         assertThat(autopilot.health().failureTolerance()).isEqualTo(1);
         group.silent.add("s2");
         assertThat(autopilot.health().healthy()).isFalse();
+        assertThat(autopilot.health().failureTolerance()).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"s1", "s2"})
+    void serverWithStalledDiskIsUnhealthy(String stalled) {
+        for (String name : List.of("s1", "s2", "s3")) {
+            Map<String, String> facts =
+                    name.equals(stalled) ? Map.of(Members.DISK_STALLED, "stalled") : Map.of();
+            members.put(name, "10.0.0.1", 8300, Members.State.ALIVE, name, facts);
+        }
+
+        assertThat(autopilot.health().servers())
+                .filteredOn(server -> !server.healthy())
+                .extracting(ServersHealth.ServerHealth::name)
+                .containsExactly(stalled);
         assertThat(autopilot.health().failureTolerance()).isZero();
     }
 
