@@ -1,6 +1,5 @@
 package registry.agent;
 
-import registry.api.os.DiskIo;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -16,6 +15,7 @@ import registry.agent.local.LocalState;
 import registry.agent.log.AgentLog;
 import registry.agent.watch.WatchRunner;
 import registry.api.ApiException;
+import registry.api.os.DiskIo;
 import registry.server.transport.TransportTls;
 
 /**

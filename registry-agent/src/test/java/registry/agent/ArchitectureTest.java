@@ -27,7 +27,19 @@ class ArchitectureTest {
 
     @ArchTest
     static final ArchRule webServerStaysInHttp =
-            onlyIn("http", "io.javalin..", "org.eclipse.jetty..", "jakarta.servlet..", "kotlin..");
+            onlyIn("http", "io.javalin..", "jakarta.servlet..", "kotlin..");
+
+    /** The HTTP/2 client of the health checks uses Jetty's HPACK implementation. */
+    @ArchTest
+    static final ArchRule jettyStaysInHttpAndTheHttp2Client =
+            noClasses()
+                    .that()
+                    .resideOutsideOfPackage("registry.agent.http..")
+                    .and()
+                    .doNotHaveFullyQualifiedName("registry.agent.check.Http2")
+                    .should()
+                    .dependOnClassesThat()
+                    .resideInAPackage("org.eclipse.jetty..");
 
     @ArchTest
     static final ArchRule routesDoNotKnowTheWebServer =

@@ -317,14 +317,12 @@ final class AgentConnection implements AutoCloseable {
 
     /** The reason why there is no answer, with the text of Go's net package. */
     static String reason(IOException trouble, URI agent) {
-        if (agent.getHost() == null && trouble instanceof ConnectException) {
+        if (agent.getScheme().equals("unix") && trouble instanceof ConnectException) {
             return String.valueOf(trouble.getMessage());
         }
-        String host = agent.getHost();
-        int port =
-                agent.getPort() >= 0
-                        ? agent.getPort()
-                        : agent.getScheme().equals("https") ? 443 : 80;
+        GoUrl url = GoUrl.parse(agent.toString());
+        String host = url.host();
+        int port = url.port();
         String message = String.valueOf(trouble.getMessage());
         return switch (trouble) {
             case UnknownHostException e -> "dial tcp: lookup %s: no such host".formatted(host);

@@ -6,6 +6,7 @@ import java.net.Proxy;
 import java.net.Socket;
 import java.net.URI;
 import java.nio.file.Path;
+import registry.api.compat.GoUrl;
 import registry.api.tls.ClientTls;
 
 /**
@@ -20,30 +21,35 @@ record AgentAddress(URI uri, ClientTls tls) {
         return "https".equals(uri.getScheme());
     }
 
+    private boolean isUnixSocket() {
+        return "unix".equals(uri.getScheme());
+    }
+
     /** Host and port as a {@code Host} header names them. */
     String authority() {
-        return uri.getHost() == null ? "localhost" : uri.getRawAuthority();
+        return isUnixSocket() ? "localhost" : uri.getRawAuthority();
     }
 
     /** What a request line names; an address may have a path, to which that of the API is added. */
     String target(String pathAndQuery) {
-        return uri.getHost() == null ? pathAndQuery : uri.getRawPath() + pathAndQuery;
+        return isUnixSocket() ? pathAndQuery : uri.getRawPath() + pathAndQuery;
     }
 
     Socket connect() throws IOException {
-        if ("unix".equals(uri.getScheme())) {
+        if (isUnixSocket()) {
             return new UnixSocket(Path.of(uri.getPath()));
         }
         if (isSecure()) {
             // Not while the agent waits for the handshake.
             tls.load();
         }
-        int port = uri.getPort() >= 0 ? uri.getPort() : isSecure() ? 443 : 80;
+        // URI reports neither host nor port if the host name contains an underscore.
+        GoUrl url = GoUrl.parse(uri.toString());
         var socket = new Socket(Proxy.NO_PROXY);
         try {
             socket.setTcpNoDelay(true);
-            socket.connect(new InetSocketAddress(uri.getHost(), port), CONNECT_MILLIS);
-            return isSecure() ? tls.over(socket, uri.getHost()) : socket;
+            socket.connect(new InetSocketAddress(url.host(), url.port()), CONNECT_MILLIS);
+            return isSecure() ? tls.over(socket, url.host()) : socket;
         } catch (IOException e) {
             socket.close();
             throw e;

@@ -112,7 +112,11 @@ public record GoUrl(
     public int port() {
         String port = part(2);
         if (port.isEmpty()) {
-            return scheme.equals("https") ? 443 : 80;
+            return switch (scheme) {
+                case "https" -> 443;
+                case "socks5", "socks5h" -> 1080;
+                default -> 80;
+            };
         }
         return port.length() > 5 ? Integer.MAX_VALUE : Integer.parseInt(port);
     }

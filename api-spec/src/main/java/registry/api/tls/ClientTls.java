@@ -22,6 +22,7 @@ import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import org.jspecify.annotations.Nullable;
+import registry.api.compat.GoUrl;
 
 /**
  * TLS of a client of the HTTP API: which agents it trusts, and how it identifies itself. Files that
@@ -152,7 +153,7 @@ public final class ClientTls {
      * Why this client does not accept the agent's certificate; null when that is not the reason.
      */
     private @Nullable String unverified(IOException failure, URI agent) {
-        String host = serverName.isEmpty() ? String.valueOf(agent.getHost()) : serverName;
+        String host = serverName.isEmpty() ? GoUrl.parse(agent.toString()).host() : serverName;
         String unverified = null;
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
             switch (cause) {

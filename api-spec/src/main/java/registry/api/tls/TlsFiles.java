@@ -22,6 +22,7 @@ import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
+import javax.net.ssl.X509ExtendedTrustManager;
 import javax.security.auth.x500.X500Principal;
 import org.jspecify.annotations.Nullable;
 
@@ -199,21 +200,24 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
         return signature.verify(signed);
     }
 
-    private TrustManager @Nullable [] trustManagers(Trust trust, List<X509Certificate> authorities)
+    private TrustManager[] trustManagers(Trust trust, List<X509Certificate> authorities)
             throws IOException, GeneralSecurityException {
         if (trust == Trust.ANY) {
             return new TrustManager[] {new AnyPeer()};
-        }
-        if (trust == Trust.CA_OR_RUNTIME && ca == null) {
-            return null;
         }
         KeyStore store = emptyStore();
         for (X509Certificate authority : authorities) {
             store.setCertificateEntry("ca" + store.size(), authority);
         }
         var managers = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-        managers.init(store);
-        return managers.getTrustManagers();
+        if (trust == Trust.CA) {
+            managers.init(store);
+            return managers.getTrustManagers();
+        }
+        // A null store selects the Java runtime's certificate authorities.
+        managers.init(ca == null ? null : store);
+        var standard = (X509ExtendedTrustManager) managers.getTrustManagers()[0];
+        return new TrustManager[] {new UnderscoreTrustManager(standard)};
     }
 
     private List<X509Certificate> authorities() throws IOException {

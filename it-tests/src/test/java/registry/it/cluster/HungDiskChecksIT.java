@@ -1,10 +1,9 @@
 package registry.it.cluster;
 
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
-import registry.it.Launcher;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -20,6 +19,7 @@ import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import registry.it.Cluster;
+import registry.it.Launcher;
 import registry.it.Node;
 import registry.it.NodeLogs;
 

@@ -140,6 +140,7 @@ public final class CheckScheduler {
 
         private int successes;
         private int failures;
+        private boolean unexpectedFailureLogged;
 
         Periodic(
                 CheckDefinition definition,
@@ -188,17 +189,31 @@ public final class CheckScheduler {
         }
 
         private void runOnce() throws InterruptedException {
+            CheckResult result = settled(runCheck());
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
             try {
-                CheckResult result =
-                        settled(confined ? TcpDialer.confined(check, context) : check.run(context));
-                if (Thread.interrupted()) {
-                    throw new InterruptedException();
-                }
                 if (result != null) {
                     listener.accept(result);
                 }
             } catch (RuntimeException e) {
-                log.error("a check failed in an unforeseen way: check={}", definition.id(), e);
+                log.error("failed to apply check result: check={}", definition.id(), e);
+            }
+        }
+
+        /**
+         * Runs the check. An unexpected exception is a failure, so a stale status cannot persist.
+         */
+        private CheckResult runCheck() throws InterruptedException {
+            try {
+                return confined ? TcpDialer.confined(check, context) : check.run(context);
+            } catch (RuntimeException | Error e) {
+                if (!unexpectedFailureLogged) {
+                    unexpectedFailureLogged = true;
+                    log.error("check failed unexpectedly: check={}", definition.id(), e);
+                }
+                return CheckResult.critical("Check failed unexpectedly: " + e);
             }
         }
 

@@ -1,30 +1,53 @@
 package registry.agent.check;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.CodedOutputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
-import registry.agent.check.Http2.Frame;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import registry.api.compat.PercentEncoding;
+import registry.api.os.Bytes;
 
 /**
- * Asks a server's {@code grpc.health.v1.Health}: SERVING passes, all else is critical. One call on
- * a connection of its own, in the few HTTP/2 frames that takes. Source: RFC 9113, RFC 7541,
- * grpc.io/docs/guides/health-checking
+ * Calls {@code grpc.health.v1.Health/Check} on a new connection. The check passes if the call
+ * succeeds and the status is SERVING, and is critical otherwise. Sources:
+ * grpc.io/docs/guides/health-checking and doc/PROTOCOL-HTTP2.md in the gRPC repository.
  *
  * @param grpc {@code host:port} or {@code host:port/service}
  */
 record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
-    private static final int END_STREAM = 1;
-    private static final int END_HEADERS = 4;
-    private static final int PADDED = 8;
+    private static final String CONTENT_TYPE = "application/grpc";
+
+    /** A message is preceded by a compression flag (1 byte) and its length (4 bytes). */
+    private static final int MESSAGE_PREFIX_BYTES = 5;
+
+    private static final int SERVICE_FIELD = 1;
+
+    /** The protobuf tag of the response's status: field 1, varint. */
+    private static final int STATUS_TAG = 1 << 3;
 
     private static final int SERVING = 1;
+
+    /** The names of the gRPC status codes as Consul prints them, indexed by code. */
+    private static final List<String> CODE_NAMES =
+            List.of(
+                    ("OK Canceled Unknown InvalidArgument DeadlineExceeded NotFound AlreadyExists"
+                                    + " PermissionDenied ResourceExhausted FailedPrecondition Aborted"
+                                    + " OutOfRange Unimplemented Internal Unavailable DataLoss"
+                                    + " Unauthenticated")
+                            .split(" "));
 
     @Override
     public CheckResult run(Context with) throws InterruptedException {
         try (var connection = Http2.connect(address(), grpcUseTls, with)) {
-            connection.begin(question());
-            int status = answer(connection);
+            Http2.Response response = connection.call(requestHeaders(), requestBody());
+            requireSuccess(response);
+            int status = servingStatus(response.body());
             return status == SERVING
                     ? CheckResult.passing("gRPC check " + grpc + ": success")
                     : CheckResult.critical("gRPC " + grpc + " serving status: " + name(status));
@@ -50,98 +73,70 @@ record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
         };
     }
 
-    private Frame[] question() {
-        var headers = new ByteArrayOutputStream();
-        headers.write(0x83); // :method POST, from the static table
-        headers.write(grpcUseTls ? 0x87 : 0x86); // :scheme
-        field(headers, ":path", "/grpc.health.v1.Health/Check");
-        field(headers, ":authority", address());
-        field(headers, "content-type", "application/grpc");
-        field(headers, "te", "trailers");
-        field(headers, "user-agent", "Consul Health Check");
-
-        byte[] name = service().getBytes(StandardCharsets.UTF_8);
-        var request = new ByteArrayOutputStream();
-        if (name.length > 0) {
-            request.write(0x0A); // field 1: service
-            varint(request, name.length);
-            request.writeBytes(name);
-        }
-        ByteBuffer message = ByteBuffer.allocate(5 + request.size());
-        message.put((byte) 0).putInt(request.size()).put(request.toByteArray());
-
-        return new Frame[] {
-            new Frame(Http2.HEADERS, END_HEADERS, 1, headers.toByteArray()),
-            new Frame(Http2.DATA, END_STREAM, 1, message.array())
-        };
+    private List<Map.Entry<String, String>> requestHeaders() {
+        return List.of(
+                Map.entry(":method", "POST"),
+                Map.entry(":scheme", grpcUseTls ? "https" : "http"),
+                Map.entry(":path", "/grpc.health.v1.Health/Check"),
+                Map.entry(":authority", address()),
+                Map.entry("content-type", CONTENT_TYPE),
+                Map.entry("te", "trailers"),
+                Map.entry("user-agent", "Consul Health Check"));
     }
 
-    /** A header that enters no table and is not Huffman coded, the form that needs no state. */
-    private static void field(ByteArrayOutputStream out, String name, String value) {
-        out.write(0x00);
-        text(out, name);
-        text(out, value);
-    }
-
-    private static void text(ByteArrayOutputStream out, String text) {
-        byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
-        if (bytes.length < 127) {
-            out.write(bytes.length);
-        } else {
-            out.write(127);
-            varint(out, bytes.length - 127);
-        }
-        out.writeBytes(bytes);
-    }
-
-    private static void varint(ByteArrayOutputStream out, int value) {
-        int left = value;
-        while (left >= 0x80) {
-            out.write(left & 0x7F | 0x80);
-            left >>>= 7;
-        }
-        out.write(left);
-    }
-
-    /** Reads frames until the status is there, or the call has ended without one. */
-    private static int answer(Http2 connection) throws IOException {
+    private byte[] requestBody() throws IOException {
         var message = new ByteArrayOutputStream();
-        while (true) {
-            Frame frame = connection.read();
-            int type = frame.type();
-            if (type == Http2.RST_STREAM || type == Http2.GOAWAY) {
-                throw new IOException("the server refused the call");
-            }
-            if (type == Http2.DATA) {
-                append(message, frame.payload(), frame.flags());
-            }
-            if (message.size() >= 5 && message.size() >= 5 + messageLength(message)) {
-                return status(message.toByteArray());
-            }
-            boolean answers = type == Http2.DATA || type == Http2.HEADERS;
-            if (answers && frame.stream() == 1 && frame.has(END_STREAM)) {
-                throw new IOException(
-                        "the server does not know this service, or has no health service");
-            }
+        if (!service().isEmpty()) {
+            CodedOutputStream out = CodedOutputStream.newInstance(message);
+            out.writeString(SERVICE_FIELD, service());
+            out.flush();
+        }
+        return Bytes.of((byte) 0, message.size(), message.toByteArray());
+    }
+
+    /** Throws unless the call ended with the gRPC status OK. */
+    private static void requireSuccess(Http2.Response response) throws IOException {
+        String contentType = response.headers().getOrDefault("content-type", "");
+        if (!contentType.startsWith(CONTENT_TYPE)) {
+            throw new IOException(
+                    "not a gRPC response: HTTP status %d, content-type \"%s\""
+                            .formatted(response.status(), contentType));
+        }
+        String code = response.trailers().get("grpc-status");
+        if (code == null) {
+            throw new IOException("the server ended the call without a grpc-status trailer");
+        }
+        if (!code.equals("0")) {
+            String encoded = response.trailers().getOrDefault("grpc-message", "");
+            byte[] message =
+                    Objects.requireNonNullElse(
+                            PercentEncoding.decode(encoded), encoded.getBytes(UTF_8));
+            throw new IOException(
+                    "rpc error: code = %s desc = %s"
+                            .formatted(codeName(code), new String(message, UTF_8)));
         }
     }
 
-    private static void append(ByteArrayOutputStream message, byte[] payload, int flags)
-            throws IOException {
-        int skip = (flags & PADDED) != 0 && payload.length > 0 ? 1 : 0;
-        int padding = skip == 1 ? payload[0] & 0xFF : 0;
-        if (skip + padding > payload.length || message.size() + payload.length > Http2.MAX_FRAME) {
-            throw new IOException("the answer is malformed");
+    private static String codeName(String code) {
+        int number = code.matches("[0-9]{1,2}") ? Integer.parseInt(code) : Integer.MAX_VALUE;
+        return number < CODE_NAMES.size() ? CODE_NAMES.get(number) : "Code(" + code + ")";
+    }
+
+    /** Returns the status in a {@code HealthCheckResponse}; 0 (UNKNOWN) if it has none. */
+    private static int servingStatus(byte[] body) throws IOException {
+        int length = body.length - MESSAGE_PREFIX_BYTES;
+        if (length < 0 || body[0] != 0 || ByteBuffer.wrap(body).getInt(1) != length) {
+            throw new IOException("the response does not contain exactly one uncompressed message");
         }
-        message.write(payload, skip, payload.length - skip - padding);
-    }
-
-    private static long messageLength(ByteArrayOutputStream message) {
-        return ByteBuffer.wrap(message.toByteArray()).getInt(1) & 0xFFFFFFFFL;
-    }
-
-    /** Field 1 of the response; absent is 0, UNKNOWN. */
-    private static int status(byte[] message) {
-        return message.length >= 7 && message[5] == 0x08 ? message[6] : 0;
+        CodedInputStream in = CodedInputStream.newInstance(body, MESSAGE_PREFIX_BYTES, length);
+        int status = 0;
+        for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
+            if (tag == STATUS_TAG) {
+                status = in.readEnum();
+            } else {
+                in.skipField(tag);
+            }
+        }
+        return status;
     }
 }

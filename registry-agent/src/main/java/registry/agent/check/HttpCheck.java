@@ -76,7 +76,8 @@ record HttpCheck(
 
     private HttpExchange.Answer follow(Context with) throws IOException, InterruptedException {
         long deadline = System.nanoTime() + with.timeout().toNanos();
-        GoUrl at = GoUrl.parse(http);
+        GoUrl first = GoUrl.parse(http);
+        GoUrl at = first;
         String verb = verb();
         String payload = body;
         Map<String, List<String>> all = withDefaults(header);
@@ -97,18 +98,27 @@ record HttpCheck(
                 verb = "GET";
                 payload = "";
             }
-            fields = fieldsFor(all, at, to);
+            // As in Go, a custom Host header applies until the first absolute redirect.
+            boolean keepsHost =
+                    fields.containsKey("Host") && GoUrl.parse(answer.location()).scheme().isEmpty();
+            fields = redirectHeaders(all, keepsHost, isSameOrSubdomain(to, first));
             at = to;
         }
     }
 
-    /** A Host header belongs to the first server, and credentials must not reach another one. */
-    private static Map<String, List<String>> fieldsFor(
-            Map<String, List<String>> all, GoUrl from, GoUrl to) {
+    private static boolean isSameOrSubdomain(GoUrl url, GoUrl parent) {
+        String host = "." + url.host().toLowerCase(Locale.ROOT);
+        return host.endsWith("." + parent.host().toLowerCase(Locale.ROOT));
+    }
+
+    private static Map<String, List<String>> redirectHeaders(
+            Map<String, List<String>> all, boolean keepsHost, boolean keepsCredentials) {
         Map<String, List<String>> kept = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
         kept.putAll(all);
-        kept.remove("Host");
-        if (!from.host().equalsIgnoreCase(to.host())) {
+        if (!keepsHost) {
+            kept.remove("Host");
+        }
+        if (!keepsCredentials) {
             kept.remove("Authorization");
             kept.remove("Cookie");
             kept.remove("X-Consul-Token");

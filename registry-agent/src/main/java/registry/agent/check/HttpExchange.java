@@ -11,6 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.zip.GZIPInputStream;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 import registry.api.client.Http1Response;
@@ -64,7 +65,7 @@ public record HttpExchange(
             throw new IOException("dial tcp: address " + url.port() + ": invalid port");
         }
         GoUrl proxy = proxies.towards(url);
-        byte[] request = request(secure ? null : proxy);
+        byte[] request = request(proxy == null || secure || isSocks(proxy) ? null : proxy);
         try (Socket plain =
                         proxy == null
                                 ? TcpDialer.connect(host, url.port(), left())
@@ -87,31 +88,52 @@ public record HttpExchange(
         }
     }
 
-    /** To a proxy, which makes a tunnel to the server if it is to see nothing. */
-    private Socket connect(GoUrl proxy, String host, boolean tunnel)
+    private static boolean isSocks(GoUrl proxy) {
+        return proxy.scheme().equals("socks5") || proxy.scheme().equals("socks5h");
+    }
+
+    /** Connects to a proxy. Opens a tunnel to the server for SOCKS5 and for HTTPS requests. */
+    private Socket connect(GoUrl proxy, String host, boolean secure)
             throws IOException, InterruptedException {
-        if (!proxy.scheme().equals("http")) {
+        boolean socks = isSocks(proxy);
+        if (!socks && !proxy.scheme().equals("http")) {
             throw new IOException("proxyconnect tcp: unsupported scheme " + proxy.scheme());
         }
         TcpDialer.checkReach(host, left());
         Socket socket = TcpDialer.connect(proxy.host(), proxy.port(), left());
-        if (!tunnel) {
-            return socket;
-        }
         try {
-            String server = IpText.withPort(host, url.port());
-            var head = new RequestHead("CONNECT", server).add("Host", server);
-            head.add("Proxy-Authorization", proxy.authorization());
-            socket.getOutputStream().write(head.toBytes());
-            var answer = Http1Response.read(new Within(socket));
-            if (answer.code() != 200) {
-                throw new IOException("proxy: " + answer.status());
+            if (socks) {
+                Socks5.connect(
+                        new Within(socket),
+                        socket.getOutputStream(),
+                        proxy.userInfo(),
+                        host,
+                        url.port());
+            } else if (secure) {
+                openTunnel(socket, proxy, IpText.withPort(host, url.port()));
             }
             return socket;
         } catch (IOException e) {
             socket.close();
             throw e;
         }
+    }
+
+    private void openTunnel(Socket socket, GoUrl proxy, String server) throws IOException {
+        var head = new RequestHead("CONNECT", server).add("Host", server);
+        head.add("Proxy-Authorization", proxy.authorization());
+        socket.getOutputStream().write(head.toBytes());
+        var response = Http1Response.read(new Within(socket));
+        if (response.code() != 200) {
+            throw new IOException("proxy: " + response.status());
+        }
+    }
+
+    /** Returns whether gzip is requested and decoded transparently, by the rules of Go's client. */
+    private boolean requestsGzip() {
+        return !header.containsKey("Accept-Encoding")
+                && !header.containsKey("Range")
+                && !method.equals("HEAD");
     }
 
     private static void send(Socket socket, byte[] request) {
@@ -142,6 +164,9 @@ public record HttpExchange(
         if (!header.containsKey("Authorization")) {
             text.add("Authorization", url.authorization());
         }
+        if (requestsGzip()) {
+            text.add("Accept-Encoding", "gzip");
+        }
         text.addAll(header).add("Connection", "close");
         byte[] content = body.getBytes(StandardCharsets.UTF_8);
         if (content.length > 0 || method.equals("POST") || method.equals("PUT")) {
@@ -155,8 +180,10 @@ public record HttpExchange(
         int code = response.code();
         var output = new OutputTail(maxBytes);
         if (!method.equals("HEAD") && code != 204 && code != 304) {
-            try {
-                InputStream content = response.body();
+            boolean gzip =
+                    requestsGzip() && response.field("Content-Encoding").equalsIgnoreCase("gzip");
+            try (InputStream content =
+                    gzip ? new GZIPInputStream(response.body()) : response.body()) {
                 byte[] buffer = new byte[2048];
                 for (int n = content.read(buffer);
                         n >= 0;

@@ -1,6 +1,5 @@
 package registry.agent.check;
 
-import registry.api.os.DiskIo;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -12,6 +11,7 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.GoDuration;
+import registry.api.os.DiskIo;
 import registry.api.os.HostEnvironment;
 
 /**

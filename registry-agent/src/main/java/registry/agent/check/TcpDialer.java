@@ -9,10 +9,13 @@ import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.net.UnknownHostException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -52,6 +55,9 @@ final class TcpDialer {
                     .map(IpNetwork::parse)
                     .toList();
 
+    /** The delay before the next address is tried in parallel. Go uses the same value. */
+    private static final Duration FALLBACK_DELAY = Duration.ofMillis(300);
+
     private static final ScopedValue<Boolean> CONFINED = ScopedValue.newInstance();
 
     private TcpDialer() {}
@@ -61,33 +67,66 @@ final class TcpDialer {
         return ScopedValue.where(CONFINED, true).call(() -> check.run(with));
     }
 
-    /** A connection to the first address of the host that answers. */
+    /** Resolves the host and connects to the first of its addresses that accepts. */
     static Socket connect(String host, int port, Duration timeout)
             throws IOException, InterruptedException {
         long deadline = System.nanoTime() + timeout.toNanos();
-        IOException failure = new IOException("dial tcp: lookup " + host + ": no such host");
-        for (InetAddress address : resolve("tcp", host, timeout)) {
-            long left = deadline - System.nanoTime();
-            if (left <= 0) {
-                break;
+        return connect(List.of(resolve("tcp", host, timeout)), port, deadline);
+    }
+
+    /**
+     * Connects to the first address that accepts. The next attempt starts when one fails or after
+     * {@link #FALLBACK_DELAY}, so an unresponsive address cannot use up the timeout (RFC 8305).
+     *
+     * @param deadline in terms of {@link System#nanoTime}
+     * @throws IOException the first failure, if all attempts fail
+     */
+    static Socket connect(List<InetAddress> addresses, int port, long deadline)
+            throws IOException, InterruptedException {
+        if (addresses.size() == 1) {
+            return dial(new Socket(), addresses.getFirst(), port, deadline);
+        }
+        var attempts = new ExecutorCompletionService<Socket>(Thread::startVirtualThread);
+        List<Socket> sockets = new ArrayList<>();
+        List<Throwable> failures = new ArrayList<>();
+        try {
+            while (failures.size() < addresses.size()) {
+                if (sockets.size() < addresses.size()) {
+                    InetAddress address = addresses.get(sockets.size());
+                    var socket = new Socket();
+                    sockets.add(socket);
+                    attempts.submit(() -> dial(socket, address, port, deadline));
+                }
+                Future<Socket> finished =
+                        attempts.poll(FALLBACK_DELAY.toNanos(), TimeUnit.NANOSECONDS);
+                if (finished != null && finished.state() == Future.State.SUCCESS) {
+                    sockets.remove(finished.resultNow());
+                    return finished.resultNow();
+                } else if (finished != null) {
+                    failures.add(finished.exceptionNow());
+                }
             }
-            var socket = new Socket();
-            try {
-                socket.connect(
-                        new InetSocketAddress(address, port),
-                        Math.clamp(left / 1_000_000, 1, Integer.MAX_VALUE));
-                return socket;
-            } catch (IOException e) {
-                socket.close();
-                failure =
-                        new IOException(
-                                "dial tcp "
-                                        + IpText.withPort(IpText.shortest(address), port)
-                                        + ": "
-                                        + reason(e));
+            throw new IOException(failures.getFirst().getMessage(), failures.getFirst());
+        } finally {
+            for (Socket unused : sockets) {
+                unused.close();
             }
         }
-        throw failure;
+    }
+
+    private static Socket dial(Socket socket, InetAddress address, int port, long deadline)
+            throws IOException {
+        long timeoutMillis = (deadline - System.nanoTime()) / 1_000_000;
+        try {
+            socket.connect(
+                    new InetSocketAddress(address, port),
+                    Math.clamp(timeoutMillis, 1, Integer.MAX_VALUE));
+            return socket;
+        } catch (IOException e) {
+            socket.close();
+            String target = IpText.withPort(IpText.shortest(address), port);
+            throw new IOException("dial tcp " + target + ": " + reason(e), e);
+        }
     }
 
     /** The addresses of a host that the check may reach; there is at least one. */

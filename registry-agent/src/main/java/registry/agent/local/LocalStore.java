@@ -1,21 +1,20 @@
 package registry.agent.local;
 
-import registry.api.os.Bytes;
-import java.util.concurrent.CompletionStage;
-import java.util.LinkedHashMap;
-import java.time.Duration;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.ColumnFamilyHandle;
 import org.slf4j.Logger;
@@ -25,6 +24,7 @@ import registry.agent.config.ServiceDefinition;
 import registry.agent.watch.WatchStore;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
+import registry.api.os.Bytes;
 import registry.server.storage.NodeStore;
 import registry.server.storage.RowCopies;
 

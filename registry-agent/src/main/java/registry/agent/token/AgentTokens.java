@@ -1,6 +1,5 @@
 package registry.agent.token;
 
-import registry.api.os.DiskIo;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -13,6 +12,7 @@ import java.util.UUID;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.Json;
+import registry.api.os.DiskIo;
 import registry.api.os.DurableFiles;
 
 /**

@@ -1,6 +1,5 @@
 package registry.agent.watch;
 
-import registry.api.os.DiskIo;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -13,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.check.OutputTail;
 import registry.agent.check.ScriptCheck;
 import registry.api.json.Json;
+import registry.api.os.DiskIo;
 import registry.api.os.HostEnvironment;
 
 /**

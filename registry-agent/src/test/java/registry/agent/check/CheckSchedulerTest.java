@@ -16,6 +16,8 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.local.FakeServers;
 import registry.api.json.Json;
 import registry.api.tls.TlsFiles;
@@ -165,6 +167,34 @@ class CheckSchedulerTest {
                 .start(definition, false, results::add);
 
         assertThat(results.poll(20, SECONDS)).isEqualTo(CheckResult.passing("hoho"));
+    }
+
+    record BrokenCheck(String broken) implements Check {
+        @Override
+        public CheckResult run(Context with) {
+            if (broken.equals("error")) {
+                throw new NoClassDefFoundError(broken);
+            }
+            throw new IllegalStateException(broken);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"exception", "error"})
+    void unexpectedExceptionMakesEveryRunCritical(String thrown) throws Exception {
+        CheckDefinition definition =
+                Checks.check("a", check -> check.put("Broken", thrown).put("Interval", "1m"));
+        CheckScheduler.Job job =
+                scheduler(List.of(new CheckKind("broken", BrokenCheck.class)))
+                        .start(definition, false, results::add);
+
+        for (int run = 0; run < 2; run++) {
+            CheckResult result = results.poll(20, SECONDS);
+            assertThat(result.status()).isEqualTo("critical");
+            assertThat(result.output()).startsWith("Check failed unexpectedly").endsWith(thrown);
+            job.runNow();
+        }
+        job.stop();
     }
 
     private static CheckScheduler scheduler(List<CheckKind> kinds) {

@@ -1,6 +1,8 @@
 package registry.agent.check;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.params.provider.Arguments.argumentSet;
+import static org.junit.jupiter.params.provider.Arguments.arguments;
 
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -13,17 +15,28 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.HexFormat;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** Against a server of frames as RFC 9113 has them, written out. */
 class GrpcCheckTest {
     /** What a check sends along with its ping. */
     private static final String PING =
             HexFormat.of().formatHex("registry".getBytes(StandardCharsets.US_ASCII));
+
+    /** {@code :status: 200} and the gRPC content type. */
+    private static final String HEADER_BLOCK = "88" + field("content-type", "application/grpc");
+
+    private static final String SETTINGS = frame(4, 0, 0, "");
+    private static final String HEADERS = frame(1, 4, 1, HEADER_BLOCK);
+    private static final String SERVING = frame(0, 0, 1, "00000000020801");
+    private static final String OK = frame(1, 5, 1, field("grpc-status", "0"));
 
     @AutoClose private ServerSocket server;
     private String address;
@@ -38,46 +51,95 @@ class GrpcCheckTest {
     @ParameterizedTest
     @CsvSource({
         "00000000020801, passing, success",
+        "000000000512016f0801, passing, success", // An unknown field comes first.
         "00000000020802, critical, NOT_SERVING",
         "00000000020803, critical, SERVICE_UNKNOWN",
-        "0000000000, critical, UNKNOWN"
+        "0000000000, critical, UNKNOWN",
+        "'', critical, exactly one uncompressed message",
+        "01000000020801, critical, exactly one uncompressed message",
+        "0000000002080100000000020801, critical, exactly one uncompressed message"
     })
     void servingStatusIsTheResult(String message, String status, String word) throws Exception {
         serve(
-                frame(4, 0, 0, "")
+                SETTINGS
                         + frame(6, 0, 0, "0102030405060708")
-                        + frame(1, 4, 1, "88")
-                        + frame(0, 0, 1, message));
+                        + HEADERS
+                        + frame(0, 0, 1, message)
+                        + OK);
 
         CheckResult result = check(address + "/web");
 
         assertThat(result.status()).isEqualTo(status);
         assertThat(result.output()).contains(word).contains(address + "/web");
-        assertThat(asked)
-                .contains("/grpc.health.v1.Health/Check")
-                .contains("application/grpc")
-                .endsWith("\n\u0003web");
+        assertThat(asked).endsWith("\n\u0003web");
     }
 
-    @Test
-    void messageInPartsAndPaddedIsUnderstood() throws Exception {
-        serve(
-                frame(4, 0, 0, "")
-                        + frame(1, 4, 1, "88")
-                        + frame(0, 8, 1, "02" + "000000" + "ffff")
-                        + frame(0, 0, 1, "00020801"));
+    static Stream<Arguments> healthyResponses() {
+        return Stream.of(
+                argumentSet(
+                        "split and padded DATA",
+                        HEADERS
+                                + frame(0, 8, 1, "02" + "000000" + "ffff")
+                                + frame(0, 0, 1, "00020801")
+                                + OK),
+                argumentSet("graceful GOAWAY", goAway(1, 0) + HEADERS + SERVING + OK),
+                argumentSet(
+                        "GOAWAY for the largest ID",
+                        HEADERS + goAway(0x7fffffff, 0) + SERVING + OK),
+                argumentSet(
+                        "padding, priority and CONTINUATION",
+                        frame(1, 0x28, 1, "01" + "0000000010" + HEADER_BLOCK.substring(0, 8) + "00")
+                                + frame(9, 4, 1, HEADER_BLOCK.substring(8))
+                                + SERVING
+                                + frame(1, 1, 1, "")
+                                + frame(9, 4, 1, field("grpc-status", "0"))),
+                argumentSet(
+                        "trailer from the dynamic table",
+                        frame(1, 4, 1, HEADER_BLOCK + "40" + text("grpc-status") + text("0"))
+                                + SERVING
+                                + frame(1, 5, 1, "be")));
+    }
+
+    @ParameterizedTest
+    @MethodSource("healthyResponses")
+    void passesForEveryValidEncodingOfServing(String frames) throws Exception {
+        serve(SETTINGS + frames);
 
         assertThat(check(address))
                 .isEqualTo(CheckResult.passing("gRPC check " + address + ": success"));
     }
 
-    @Test
-    void answerWithoutAMessageIsCritical() throws Exception {
-        serve(frame(4, 0, 0, "") + frame(1, 5, 1, "88"));
+    static Stream<Arguments> failedCalls() {
+        String denied = field("grpc-status", "16") + field("grpc-message", "token%20missing");
+        String broken = field("grpc-status", "13") + field("grpc-message", "100%");
+        return Stream.of(
+                arguments(
+                        frame(1, 5, 1, HEADER_BLOCK + denied),
+                        "rpc error: code = Unauthenticated desc = token missing"),
+                arguments(
+                        HEADERS + SERVING + frame(1, 5, 1, broken),
+                        "rpc error: code = Internal desc = 100%"),
+                arguments(
+                        HEADERS + frame(0, 1, 1, "00000000020801"),
+                        "without a grpc-status trailer"),
+                arguments(
+                        HEADERS + SERVING + frame(3, 0, 1, "00000002"),
+                        "RST_STREAM with error code 2"),
+                arguments(goAway(0, 11), "GOAWAY with error code 11"),
+                arguments(frame(1, 5, 1, "8d"), "not a gRPC response: HTTP status 404"),
+                arguments(frame(1, 5, 1, "fe"), "invalid HTTP/2 headers"),
+                arguments(SERVING + OK, "not valid HTTP/2"));
+    }
 
-        assertThat(check(address).output())
-                .endsWith(
-                        "failed: the server does not know this service, or has no health service");
+    @ParameterizedTest(name = "{1}")
+    @MethodSource("failedCalls")
+    void failedCallIsCriticalAndReportsTheReason(String frames, String reason) throws Exception {
+        serve(SETTINGS + frames);
+
+        CheckResult result = check(address);
+
+        assertThat(result.status()).isEqualTo("critical");
+        assertThat(result.output()).contains(reason);
     }
 
     @Test
@@ -87,7 +149,7 @@ class GrpcCheckTest {
                         .formatHex(
                                 "HTTP/1.1 400 Bad Request\r\n\r\n"
                                         .getBytes(StandardCharsets.US_ASCII)));
-        assertThat(check(address).output()).contains("the answer is not HTTP/2");
+        assertThat(check(address).output()).contains("the response is not valid HTTP/2");
     }
 
     @Test
@@ -106,7 +168,10 @@ class GrpcCheckTest {
         serve(frame(4, 0, 0, "") + frame(6, 0, 0, "0102030405060708") + frame(6, 1, 0, PING));
         assertThat(ping()).isEqualTo(CheckResult.passing("HTTP2 ping was successful"));
 
-        serve(frame(4, 0, 0, "") + frame(7, 0, 0, "0000000000000000"));
+        serve(SETTINGS + goAway(0, 0) + frame(6, 1, 0, PING));
+        assertThat(ping().status()).as("after a graceful GOAWAY").isEqualTo("passing");
+
+        serve(SETTINGS + goAway(0, 1));
         assertThat(ping().output()).startsWith("HTTP2 ping failed: ");
 
         server.close();
@@ -122,6 +187,20 @@ class GrpcCheckTest {
 
     private static CheckResult check(String target) throws InterruptedException {
         return new GrpcCheck(target, false).run(Checks.context(null, Duration.ofSeconds(5), 4096));
+    }
+
+    private static String goAway(int lastStream, int errorCode) {
+        return frame(7, 0, 0, "%08x%08x".formatted(lastStream, errorCode));
+    }
+
+    /** Returns an HPACK literal that is not indexed. */
+    private static String field(String name, String value) {
+        return "00" + text(name) + text(value);
+    }
+
+    private static String text(String text) {
+        return "%02x".formatted(text.length())
+                + HexFormat.of().formatHex(text.getBytes(StandardCharsets.US_ASCII));
     }
 
     private static String frame(int type, int flags, int stream, String payloadHex) {

@@ -17,9 +17,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
 import java.time.Duration;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.zip.GZIPOutputStream;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.AfterEach;
@@ -173,6 +176,101 @@ class HttpCheckTest {
         CheckResult tooMany = get(base + "/to/10");
         assertThat(tooMany.status()).isEqualTo("critical");
         assertThat(tooMany.output()).endsWith("stopped after 10 redirects");
+    }
+
+    @Test
+    void customHostHeaderSurvivesOnlyRelativeRedirects() throws Exception {
+        redirect("/absolute", base + "/to/0");
+        Map<String, List<String>> host = Map.of("Host", List.of("shop.example"));
+
+        assertThat(check(base + "/to/2", "", host, "").run(CONTEXT).output())
+                .contains("GET /echo shop.example");
+        assertThat(check(base + "/absolute", "", host, "").run(CONTEXT).output())
+                .contains("GET /echo 127.0.0.1:");
+    }
+
+    @Test
+    void credentialsDoNotReachAnotherHostAfterSeveralRedirects() throws Exception {
+        redirect("/away", base.replace("127.0.0.1", "localhost") + "/again");
+        redirect("/again", "/credentials");
+        server.createContext(
+                "/credentials",
+                exchange ->
+                        answer(
+                                exchange,
+                                200,
+                                "" + exchange.getRequestHeaders().get("Authorization")));
+        Map<String, List<String>> header = Map.of("Authorization", List.of("secret"));
+
+        assertThat(check(base + "/again", "", header, "").run(CONTEXT).output())
+                .endsWith("[secret]");
+        assertThat(check(base + "/away", "", header, "").run(CONTEXT).output()).endsWith("null");
+    }
+
+    private void redirect(String path, String location) {
+        server.createContext(
+                path,
+                exchange -> {
+                    exchange.getResponseHeaders().add("Location", location);
+                    answer(exchange, 302, "");
+                });
+    }
+
+    @Test
+    void decompressesGzipResponses() throws Exception {
+        server.createContext(
+                "/gzip",
+                exchange -> {
+                    exchange.getResponseHeaders().add("Content-Encoding", "gzip");
+                    exchange.sendResponseHeaders(200, 0);
+                    try (var out = new GZIPOutputStream(exchange.getResponseBody())) {
+                        out.write("fine".getBytes(StandardCharsets.UTF_8));
+                    }
+                });
+
+        assertThat(get(base + "/gzip").output()).endsWith("200 OK Output: fine");
+    }
+
+    /** A conversation alternates between the bytes that the proxy expects and its replies. */
+    @ParameterizedTest
+    @CsvSource({
+        "'', a.b, 050100 0500 0501000303612e620051 05000001000000000000",
+        "'', 10.0.0.1, 050100 0500 050100010a0000010051 0500000301780000",
+        "u:%70@, a.b, 05020002 0502 0101750170 0100 0501000303612e620051 05000001000000000000"
+    })
+    void connectsThroughASocks5Proxy(String userInfo, String host, String conversation)
+            throws Exception {
+        try (var proxy = new ServerSocket(0, 1, LOOPBACK)) {
+            var served =
+                    new FutureTask<>(() -> {
+                        try (Socket client = proxy.accept();
+                                Socket target =
+                                        new Socket(LOOPBACK, server.getAddress().getPort())) {
+                            String[] steps = conversation.split(" ");
+                            for (int i = 0; i < steps.length; i += 2) {
+                                assertThat(
+                                                client.getInputStream()
+                                                        .readNBytes(steps[i].length() / 2))
+                                        .isEqualTo(HexFormat.of().parseHex(steps[i]));
+                                client.getOutputStream()
+                                        .write(HexFormat.of().parseHex(steps[i + 1]));
+                            }
+                            Thread.startVirtualThread(() -> copy(target, client));
+                            copy(client, target);
+                            return true;
+                        }
+                    });
+            Thread.startVirtualThread(served);
+            String url = "socks5://" + userInfo + "127.0.0.1:" + proxy.getLocalPort();
+
+            assertThat(
+                            ask(
+                                            "http://" + host + ":81/echo",
+                                            Proxies.of(Map.of("HTTP_PROXY", url)))
+                                    .body())
+                    .startsWith("GET /echo " + host + ":81");
+            assertThat(served.get()).isTrue();
+        }
     }
 
     @Test
@@ -519,6 +617,8 @@ class HttpCheckTest {
                                 "EC",
                                 "-dname",
                                 "CN=test",
+                                "-ext",
+                                "san=dns:*.apps.test",
                                 "-storepass",
                                 "changeit",
                                 "-keystore",

@@ -1,13 +1,23 @@
 package registry.agent.check;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.DataInputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.cert.Certificate;
 import java.time.Duration;
+import java.util.Base64;
+import java.util.List;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.ExtendedSSLSession;
@@ -15,8 +25,12 @@ import javax.net.ssl.SSLServerSocket;
 import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.net.HostPort;
 import registry.api.tls.ClientTls;
+import registry.api.tls.TlsFile;
+import registry.api.tls.TlsFiles;
 
 class TcpCheckTest {
     @Test
@@ -107,6 +121,101 @@ class TcpCheckTest {
                                                     4096))
                                     .status())
                     .isEqualTo("critical");
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"my_app, my_app", "name.test., name.test", "-odd.test, -odd.test"})
+    void sendsNamesThatTheJdkRejectsAsSni(String name, String sent) throws Exception {
+        // A JDK server would reject these names, so read the ClientHello from a plain socket.
+        try (var server = new ServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
+            var hello =
+                    new FutureTask<>(() -> {
+                        try (Socket socket = server.accept()) {
+                            var in = new DataInputStream(socket.getInputStream());
+                            in.skipNBytes(3);
+                            return new String(in.readNBytes(in.readUnsignedShort()), ISO_8859_1);
+                        }
+                    });
+            Thread.startVirtualThread(hello);
+            var options = new Tls.Options(ClientTls.ANY_PEER, name);
+
+            new TcpCheck("127.0.0.1:" + server.getLocalPort(), true)
+                    .run(Checks.context(options, Duration.ofSeconds(30), 4096));
+
+            assertThat(hello.get(30, TimeUnit.SECONDS)).contains((char) sent.length() + sent);
+        }
+    }
+
+    @Test
+    void verifiesCertificatesForNamesWithUnderscores(@TempDir Path dir) throws Exception {
+        var factory = HttpCheckTest.selfSigned(dir).getServerSocketFactory();
+        try (var server = factory.createServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
+            Thread.startVirtualThread(() -> {
+                while (!server.isClosed()) {
+                    try (var socket = (SSLSocket) server.accept()) {
+                        socket.getInputStream().transferTo(OutputStream.nullOutputStream());
+                    } catch (IOException e) {
+                        // The client rejected the certificate.
+                    }
+                }
+            });
+            byte[] certificate = handshake(ClientTls.ANY_PEER, "any", server).getEncoded();
+            Path pem =
+                    Files.writeString(
+                            dir.resolve("ca.pem"),
+                            "-----BEGIN CERTIFICATE-----\n%s\n-----END CERTIFICATE-----\n"
+                                    .formatted(
+                                            Base64.getMimeEncoder().encodeToString(certificate)));
+            var trusting =
+                    new ClientTls(
+                            new TlsFiles(new TlsFile("ca_file", pem), null, null),
+                            true,
+                            "",
+                            new ClientTls.Options("ca", "cert", "key", "name"));
+
+            for (String name : List.of("my_app.apps.test", "MY_APP.apps.test.", "web.apps.test")) {
+                assertThat(handshake(trusting, name, server)).as(name).isNotNull();
+            }
+            for (String name : List.of("my_app", "my_app.test", "a.my_app.apps.test", "web.test")) {
+                assertThatThrownBy(() -> handshake(trusting, name, server))
+                        .hasMessageContaining("No subject alternative DNS name matching " + name);
+            }
+            assertThatThrownBy(() -> handshake(ClientTls.DEFAULT, "my_app.apps.test", server))
+                    .hasMessageContaining("PKIX path building failed");
+        }
+    }
+
+    private static Certificate handshake(ClientTls tls, String name, ServerSocket server)
+            throws IOException {
+        try (var plain = new Socket(server.getInetAddress(), server.getLocalPort());
+                SSLSocket socket = tls.over(plain, name)) {
+            socket.startHandshake();
+            return socket.getSession().getPeerCertificates()[0];
+        }
+    }
+
+    @Test
+    void connectsToALaterAddressWhenTheFirstDropsPackets() throws Exception {
+        InetAddress dropping = InetAddress.ofLiteral("127.0.0.2");
+        InetAddress refusing = InetAddress.ofLiteral("127.0.0.3");
+        InetAddress accepting = InetAddress.ofLiteral("127.0.0.4");
+        // Linux drops SYN packets while the accept queue is full. It holds backlog + 1 connections.
+        try (var full = new ServerSocket(0, 1, dropping);
+                var _ = new Socket(dropping, full.getLocalPort());
+                var _ = new Socket(dropping, full.getLocalPort());
+                var open = new ServerSocket(full.getLocalPort(), 1, accepting)) {
+            int port = open.getLocalPort();
+            long deadline = System.nanoTime() + Duration.ofSeconds(30).toNanos();
+
+            try (Socket socket =
+                    TcpDialer.connect(List.of(dropping, refusing, accepting), port, deadline)) {
+                assertThat(socket.getInetAddress()).isEqualTo(accepting);
+                assertThat(socket.isClosed()).isFalse();
+            }
+            assertThatThrownBy(() ->
+                            TcpDialer.connect(List.of(dropping, refusing), port, System.nanoTime()))
+                    .hasMessageStartingWith("dial tcp 127.0.0.");
         }
     }
 

@@ -1,6 +1,5 @@
 package registry.agent.http.cluster;
 
-import registry.api.os.DiskIo;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -16,6 +15,7 @@ import registry.agent.http.route.Need;
 import registry.agent.http.route.Request;
 import registry.agent.http.route.RouteTable;
 import registry.api.ApiException;
+import registry.api.os.DiskIo;
 import registry.api.os.DurableFiles;
 import registry.api.os.PrivateFiles;
 import registry.consul.ConsulState;

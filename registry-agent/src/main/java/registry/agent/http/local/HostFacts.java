@@ -9,8 +9,10 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.os.TextFiles;
 
@@ -120,8 +122,25 @@ final class HostFacts {
                         : System.getProperty("os.arch", ""));
         host.put("virtualizationSystem", "");
         host.put("virtualizationRole", "");
-        host.put("hostId", read("sys/kernel/random/boot_id").strip());
+        host.put("hostId", hostId(Path.of("/")));
         return host;
+    }
+
+    /**
+     * Returns the same ID as Consul: the firmware's UUID, which only root can read, or else the
+     * machine ID. The boot ID is the last resort, because it changes with every boot.
+     */
+    static String hostId(Path root) {
+        return Stream.of(
+                        "sys/class/dmi/id/product_uuid",
+                        "etc/machine-id",
+                        "proc/sys/kernel/random/boot_id")
+                .flatMap(file -> TextFiles.lines(root.resolve(file)).stream())
+                .map(line -> line.strip().replace("-", "").toLowerCase(Locale.ROOT))
+                .filter(digits -> digits.matches("[0-9a-f]{32}"))
+                .findFirst()
+                .map(digits -> digits.replaceFirst("(.{8})(.{4})(.{4})(.{4})", "$1-$2-$3-$4-"))
+                .orElse("");
     }
 
     private static long processes() throws IOException {
