@@ -22,6 +22,7 @@ import registry.api.Txn;
 import registry.server.catalog.CatalogOp;
 import registry.server.fsm.Fsm;
 import registry.server.kv.KvOp;
+import registry.server.kv.KvTable;
 import registry.server.query.QueryOp;
 import registry.server.session.SessionOp;
 import registry.server.state.Op;
@@ -68,6 +69,14 @@ final class Replay implements IOBiConsumer<Long, byte[]> {
 
     private void apply(long index, Op op) {
         state = Fsm.after(state, index, state.time() + STEP_MILLIS, op);
+        if (KvTable.hasPendingDelays(state)) {
+            state =
+                    Fsm.after(
+                            state,
+                            index,
+                            state.time(),
+                            new KvOp.StartLockDelays(index, state.time()));
+        }
     }
 
     /** The state after all commands; whoever has a time limit gets all of it. */

@@ -53,6 +53,7 @@ import registry.server.rpc.ServerClient;
 import registry.server.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
 import registry.server.session.SessionEndpoint;
+import registry.server.session.SessionTimers;
 import registry.server.snapshot.RestoreOp;
 import registry.server.snapshot.SnapshotEndpoint;
 import registry.server.state.State;
@@ -88,6 +89,8 @@ public final class Server implements ServerClient, AutoCloseable {
 
     /** Proposes the commands of the leader's duties, of restores and of ACL replication. */
     private final Proposer proposer;
+
+    private final SessionTimers sessionTimers;
 
     /** Proposes the commands of new requests, which must be within the {@link FieldLimits}. */
     private final Proposer requestProposer;
@@ -134,6 +137,7 @@ public final class Server implements ServerClient, AutoCloseable {
         proposer = waking(new GrowthLimit(log, store, this.consensus, members, heap));
         requestProposer = FieldLimits.enforcedOn(new RepeatedTagsLimit(proposer, store));
         handlers = new Handlers(new RequestLimits(config.limits()));
+        sessionTimers = new SessionTimers(store, fsm::time);
         var rules = new RegistrationRules(config.datacenter(), config.typeOf());
         handlers.add(CatalogEndpoint.ROUTES, new CatalogEndpoint(requestProposer, rules));
         handlers.add(
@@ -182,7 +186,7 @@ public final class Server implements ServerClient, AutoCloseable {
                         List.of(
                                 new Duty("members", reconciler::run),
                                 new Duty("tombstones", _ -> due.reapTombstones(TOMBSTONE_TTL)),
-                                due.endSessions(),
+                                due.endSessions(sessionTimers),
                                 new Duty("restores", _ -> due.reapRestores()),
                                 new Duty("autopilot", autopilot::run)));
         if (config.acl().enabled()) {
@@ -205,7 +209,8 @@ public final class Server implements ServerClient, AutoCloseable {
         handlers.add(HealthEndpoint.ROUTES, new HealthEndpoint());
         handlers.add(
                 SessionEndpoint.ROUTES,
-                new SessionEndpoint(requestProposer, config.options().sessionTtlMin()));
+                new SessionEndpoint(
+                        requestProposer, sessionTimers, config.options().sessionTtlMin()));
         handlers.add(
                 QueryEndpoint.ROUTES,
                 new QueryEndpoint(requestProposer, consensus, config.datacenter()));

@@ -4,6 +4,7 @@ import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -14,6 +15,7 @@ import registry.api.os.HeapUse;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.HistoryTable;
 import registry.server.dedup.DedupTable;
+import registry.server.kv.KvOp;
 import registry.server.kv.KvTable;
 import registry.server.operator.AutopilotTable;
 import registry.server.query.QueryTable;
@@ -61,6 +63,8 @@ public final class Fsm implements StateMachine {
 
     private record Leadership(long term, long stateMillis, long sinceNanos) {}
 
+    private record Applied(long index, long time) {}
+
     private final StateStore store;
     private final StateCodec codec = new StateCodec(TABLES);
     private final HeapUse heap;
@@ -70,6 +74,9 @@ public final class Fsm implements StateMachine {
     private final Consumer<String> halt;
 
     private volatile @Nullable Leadership leadership;
+
+    /** The last applied index and the time at which it became visible; null unless leading. */
+    private volatile @Nullable Applied lastApplied;
 
     /**
      * @param roleChanged called when this server becomes leader or stops being it; must not block
@@ -114,6 +121,9 @@ public final class Fsm implements StateMachine {
             tx.undo();
         }
         store.commit(tx);
+        if (leadership != null) {
+            lastApplied = new Applied(tx.index(), time());
+        }
         return result;
     }
 
@@ -188,13 +198,23 @@ public final class Fsm implements StateMachine {
     @Override
     public void leading(long term) {
         leadership = new Leadership(term, store.current().time(), nanoTime.getAsLong());
+        lastApplied = new Applied(store.current().index(), time());
         roleChanged.run();
     }
 
     @Override
     public void following() {
         leadership = null;
+        lastApplied = null;
         roleChanged.run();
+    }
+
+    /** Returns the op that starts the pending lock-delays, if this server leads and has any. */
+    Optional<Op> startLockDelays() {
+        Applied applied = lastApplied;
+        return applied != null && KvTable.hasPendingDelays(store.current())
+                ? Optional.of(new KvOp.StartLockDelays(applied.index(), applied.time()))
+                : Optional.empty();
     }
 
     /** The term this server leads in; 0 while it does not lead. */

@@ -23,8 +23,14 @@ public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
 
     @Override
     public Object propose(Op wanted) {
-        Op op = CurrentWrite.mark(wanted);
-        return await(consensus.propose(Command.encode(op, fsm.time(), wallMillis.getAsLong())));
+        // Only a later command can observe a lock-delay, so it is enough to start it just before
+        // the next one. If this proposal fails, the delay stays pending and the key stays blocked.
+        fsm.startLockDelays().ifPresent(this::append);
+        return await(append(CurrentWrite.mark(wanted)));
+    }
+
+    private CompletableFuture<Object> append(Op op) {
+        return consensus.propose(Command.encode(op, fsm.time(), wallMillis.getAsLong()));
     }
 
     private static Object await(CompletableFuture<Object> applied) {

@@ -125,7 +125,9 @@ public record KvChanges(Tx tx) {
         var held = tx.table(KvTable.PAIRS).group(KvTable.BY_SESSION, session.id());
         for (KvPair pair : List.copyOf(held.values())) {
             if (delay > 0) {
-                tx.put(KvTable.DELAYS, new LockDelay(pair.key(), tx.time() + delay));
+                tx.put(
+                        KvTable.DELAYS,
+                        new LockDelay(pair.key(), tx.time() + delay, delay, tx.index()));
             }
             if (session.behavior().equals(Session.DELETE)) {
                 delete(pair);
@@ -133,6 +135,16 @@ public record KvChanges(Tx tx) {
                 put(pair.released(tx.index()));
             }
         }
+    }
+
+    /** See {@link KvOp.StartLockDelays}. */
+    int startLockDelays(long index, long time) {
+        List<LockDelay> visible =
+                KvTable.pendingDelays(tx).stream()
+                        .filter(delay -> delay.pendingIndex() <= index)
+                        .toList();
+        visible.forEach(delay -> tx.put(KvTable.DELAYS, delay.startedAt(time)));
+        return visible.size();
     }
 
     int reap(long ttlMillis) {
@@ -145,7 +157,7 @@ public record KvChanges(Tx tx) {
             tx.setIndex(KvTable.REAPED, Math.max(tx.index(KvTable.REAPED), tombstone.index()));
         }
         List.copyOf(tx.table(KvTable.DELAYS).rows().values()).stream()
-                .filter(delay -> delay.until() <= tx.time())
+                .filter(delay -> delay.isOver(tx.time()))
                 .forEach(delay -> tx.delete(KvTable.DELAYS, delay.key()));
         return old.size();
     }

@@ -17,6 +17,20 @@ public sealed interface KvOp extends Op {
         }
     }
 
+    /**
+     * Starts the pending {@linkplain LockDelay lock-delays} whose release has become visible. The
+     * result is their number.
+     *
+     * @param index an index that the leader has applied
+     * @param time when the leader applied it, as {@link registry.server.state.State#time}
+     */
+    record StartLockDelays(long index, long time) implements KvOp {
+        @Override
+        public Integer apply(Tx tx) {
+            return new KvChanges(tx).startLockDelays(index, time);
+        }
+    }
+
     /** Forgets deletions older than {@code ttlMillis}; its result is how many. */
     record Reap(long ttlMillis) implements KvOp {
         @Override

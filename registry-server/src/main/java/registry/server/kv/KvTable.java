@@ -31,16 +31,29 @@ public final class KvTable {
                             "tombstones",
                             REAPED);
 
+    private static final String PENDING = "pending";
+
+    private static final TableDef.Grouping<LockDelay> BY_PHASE =
+            new TableDef.Grouping<>(delay -> delay.isPending() ? PENDING : null);
+
     public static final TableDef<LockDelay> DELAYS =
-            TableDef.of("lock-delays", LockDelay.class, LockDelay::key, List.of())
-                    .carriedBy((delay, here, into) ->
-                            new LockDelay(
-                                    delay.key(),
-                                    Math.max(
-                                            delay.until() + into.timeShift(),
-                                            here == null ? 0 : here.until())));
+            TableDef.of("lock-delays", LockDelay.class, LockDelay::key, List.of(BY_PHASE))
+                    .carriedBy(KvTable::carryDelay);
 
     private KvTable() {}
+
+    /** Merges a restored lock-delay with the existing one, so that neither is shortened. */
+    private static LockDelay carryDelay(
+            LockDelay restored, @Nullable LockDelay existing, TableDef.RestoreOffset into) {
+        LockDelay other = existing == null ? restored : existing;
+        return new LockDelay(
+                restored.key(),
+                Math.max(
+                        restored.until() + into.timeShift(),
+                        existing == null ? 0 : existing.until()),
+                Math.max(restored.durationMillis(), other.durationMillis()),
+                restored.isPending() || other.isPending() ? into.index() : 0);
+    }
 
     /** A lock whose holder differs from the one before the restore counts as acquired again. */
     private static KvPair carry(KvPair pair, @Nullable KvPair here, TableDef.RestoreOffset into) {
@@ -124,11 +137,20 @@ public final class KvTable {
                         .anyMatch(delay -> delay.until() <= time);
     }
 
+    /** Returns whether a lock-delay is waiting for {@link KvOp.StartLockDelays}. */
+    public static boolean hasPendingDelays(StateView state) {
+        return !pendingDelays(state).isEmpty();
+    }
+
+    static Collection<LockDelay> pendingDelays(StateView state) {
+        return state.table(DELAYS).group(BY_PHASE, PENDING).values();
+    }
+
     public static boolean isDelayed(StateView state, String key) {
         LockDelay delay = state.get(DELAYS, key);
         KvPair pair = get(state, key);
         return delay != null
-                && state.time() < delay.until()
+                && !delay.isOver(state.time())
                 && (pair == null || pair.session() == null);
     }
 }

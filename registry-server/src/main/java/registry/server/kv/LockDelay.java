@@ -1,10 +1,27 @@
 package registry.server.kv;
 
 /**
- * A key whose holder's session ended without releasing it. Until the delay is over no session can
- * acquire the key, so that the old holder has time to notice. {@link KvChanges#releaseLocks} begins
- * it.
+ * The period during which no session can acquire a key after its holder's session was invalidated.
+ * It gives the previous holder time to notice the loss of the lock.
  *
- * @param until as {@link registry.server.state.State#time}
+ * <p>The period must start when the release becomes visible. On a slow disk that is long after the
+ * timestamp of the releasing command. {@link KvChanges#releaseLocks} therefore creates a
+ * <em>pending</em> delay, which does not expire, and {@link KvOp.StartLockDelays} starts it.
+ *
+ * @param until the end of the delay as {@link registry.server.state.State#time}; a lower bound
+ *     while the delay is pending
+ * @param pendingIndex the index of the release while the delay is pending, otherwise 0
  */
-record LockDelay(String key, long until) {}
+record LockDelay(String key, long until, long durationMillis, long pendingIndex) {
+    boolean isPending() {
+        return pendingIndex != 0;
+    }
+
+    boolean isOver(long time) {
+        return !isPending() && until <= time;
+    }
+
+    LockDelay startedAt(long time) {
+        return new LockDelay(key, Math.max(until, time + durationMillis), durationMillis, 0);
+    }
+}

@@ -12,7 +12,7 @@ import registry.server.kv.KvTable;
 import registry.server.leader.LeaderLoop.Duty;
 import registry.server.rpc.Proposer;
 import registry.server.session.SessionOp;
-import registry.server.session.SessionTable;
+import registry.server.session.SessionTimers;
 import registry.server.snapshot.RestoreOp;
 import registry.server.snapshot.RestoreTable;
 import registry.server.state.StateStore;
@@ -52,23 +52,23 @@ public record LeaderDuties(StateStore store, Proposer proposer, LongSupplier tim
      * own time, so a renewal that stands earlier in the log counts. At the start of a term every
      * session gets its full TTL.
      */
-    public Duty endSessions() {
+    public Duty endSessions(SessionTimers timers) {
         var begun = new AtomicLong();
         return new Duty(
                 "sessions",
                 term -> {
                     if (begun.get() != term) {
-                        if (SessionTable.nextDeadline(store.current()).isPresent()) {
+                        if (timers.nextDeadline().isPresent()) {
                             proposer.propose(new SessionOp.Restart(term));
                         }
                         begun.set(term);
                     }
-                    List<String> due = SessionTable.due(store.current(), time.getAsLong());
+                    List<String> due = timers.due();
                     if (!due.isEmpty()) {
                         Object ended = proposer.propose(new SessionOp.Expire(due));
                         log.info("sessions expired: count={}", ended);
                     }
-                    return until(SessionTable.nextDeadline(store.current()));
+                    return until(timers.nextDeadline());
                 });
     }
 

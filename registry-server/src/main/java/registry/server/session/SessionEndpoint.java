@@ -31,7 +31,7 @@ import registry.server.state.Table;
 import registry.server.state.Tx;
 
 /** {@code /v1/session}: sessions, which may hold locks. Source: Consul 1.9.8 */
-public record SessionEndpoint(Proposer proposer, Duration minTtl) {
+public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration minTtl) {
     /** A session ends after so many TTLs: Consul's clients renew when one has passed. */
     public static final int GRACE_TTLS = 2;
 
@@ -71,8 +71,10 @@ public record SessionEndpoint(Proposer proposer, Duration minTtl) {
             throw ApiException.refused("Invalid Behavior setting '" + session.behavior() + "'");
         }
         long grace = ttl(session.ttl()).toMillis() * GRACE_TTLS;
-        Object id = proposer.propose(new SessionOp.Create(session, grace));
-        return Answer.json(request, Map.of("ID", id));
+        var create = new SessionOp.Create(session, grace);
+        String id = (String) timers.renewing(session.id(), () -> proposer.propose(create));
+        // A retried request returns the session of its first attempt, which has a different ID.
+        return timers.renewing(id, () -> Answer.json(request, Map.of("ID", id)));
     }
 
     /**
@@ -144,7 +146,12 @@ public record SessionEndpoint(Proposer proposer, Duration minTtl) {
 
     Answer renew(State state, Authorizer caller, ServerRequest request) {
         String id = owned(state, caller, request);
-        return Answer.json(request, List.of(change(state, caller, new SessionOp.Renew(id))));
+        Object session = timers.renewing(id, () -> change(state, caller, new SessionOp.Renew(id)));
+        // A retried request returns the result of its first attempt, which may be out of date.
+        if (!timers.exists(id)) {
+            throw SessionOp.Renew.notFound(id);
+        }
+        return Answer.json(request, List.of(session));
     }
 
     /** Whoever may write no session can only name one that is not there: not through the log. */

@@ -65,10 +65,14 @@ public sealed interface SessionOp extends Op {
         public Session apply(Tx tx) {
             LiveSession live = tx.get(SessionTable.SESSIONS, id);
             if (live == null) {
-                throw ApiException.notFound("Session id '" + id + "' not found");
+                throw notFound(id);
             }
             tx.put(SessionTable.SESSIONS, live.renewed(tx.time()));
             return live.session();
+        }
+
+        static ApiException notFound(String id) {
+            return ApiException.notFound("Session id '" + id + "' not found");
         }
     }
 

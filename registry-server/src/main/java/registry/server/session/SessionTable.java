@@ -1,12 +1,10 @@
 package registry.server.session;
 
 import java.util.List;
-import java.util.OptionalLong;
 import java.util.stream.Stream;
 import registry.api.HealthCheck;
 import registry.api.Session;
 import registry.server.state.Keys;
-import registry.server.state.State;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
@@ -35,21 +33,6 @@ public final class SessionTable {
                             "sessions");
 
     private SessionTable() {}
-
-    /** IDs of the sessions whose deadline is at or before {@code time}. */
-    public static List<String> due(State state, long time) {
-        return state.table(SESSIONS).rows().values().stream()
-                .filter(live -> live.isDue(time))
-                .map(live -> live.session().id())
-                .toList();
-    }
-
-    public static OptionalLong nextDeadline(State state) {
-        return state.table(SESSIONS).rows().values().stream()
-                .filter(live -> live.graceMillis() > 0)
-                .mapToLong(LiveSession::deadline)
-                .min();
-    }
 
     public static boolean lives(Tx tx, String id) {
         return tx.get(SESSIONS, id) != null;

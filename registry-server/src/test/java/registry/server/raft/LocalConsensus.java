@@ -1,6 +1,8 @@
 package registry.server.raft;
 
+import java.util.ArrayDeque;
 import java.util.List;
+import java.util.Queue;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -15,6 +17,8 @@ public final class LocalConsensus implements Consensus {
     private static final Peer SELF = new Peer("id-1", "n1", "127.0.0.1:8300", true, true);
 
     private final StateMachine stateMachine;
+    private final Queue<Runnable> uncommitted = new ArrayDeque<>();
+    private boolean stalled;
     private long index;
     private long term = 1;
     private volatile boolean leading = true;
@@ -36,9 +40,33 @@ public final class LocalConsensus implements Consensus {
         if (!leading) {
             return CompletableFuture.failedFuture(ApiException.noLeader());
         }
-        Object result = stateMachine.apply(++index, command);
-        stateMachine.applied();
-        return CompletableFuture.completedFuture(result);
+        var result = new CompletableFuture<Object>();
+        uncommitted.add(() -> {
+            Object value = stateMachine.apply(++index, command);
+            stateMachine.applied();
+            result.complete(value);
+        });
+        if (!stalled) {
+            resume();
+        }
+        return result;
+    }
+
+    /** Queues proposals without committing them, like a server with a hung disk. */
+    public synchronized void stall() {
+        stalled = true;
+    }
+
+    /** Commits the queued proposals in order, and ends a {@link #stall}. */
+    public synchronized void resume() {
+        stalled = false;
+        while (!uncommitted.isEmpty()) {
+            uncommitted.remove().run();
+        }
+    }
+
+    public synchronized int uncommitted() {
+        return uncommitted.size();
     }
 
     /** The state machine behind it. */

@@ -7,9 +7,14 @@ import static org.awaitility.Awaitility.await;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.KvWrite;
 import registry.api.KvWrite.Verb;
 import registry.api.Session;
@@ -73,6 +78,81 @@ class SessionEndpointTest {
         assertThat(kv(Verb.LOCK, "k", b)).isTrue();
     }
 
+    /** Starts a write while commits are stalled, and returns when it has been proposed. */
+    private <T> CompletableFuture<T> propose(Supplier<T> write) {
+        int before = test.consensus.uncommitted();
+        CompletableFuture<T> result =
+                CompletableFuture.supplyAsync(write, Thread::startVirtualThread);
+        await().until(() -> test.consensus.uncommitted() > before);
+        return result;
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void lockDelayStartsWhenSlowReleaseBecomesVisible(boolean releasedByCheck) {
+        String holder = create("", "", 15 * SECOND, "c");
+        String rival = create("", "", 0);
+        kv(Verb.LOCK, "k", holder);
+        test.consensus.stall();
+        propose(() ->
+                releasedByCheck
+                        ? test.deregister("{\"Node\":\"x\",\"CheckID\":\"c\"}")
+                        : test.session("destroy", holder));
+        pass(Duration.ofSeconds(27));
+        CompletableFuture<Boolean> acquiredDuringStall = propose(() -> kv(Verb.LOCK, "k", rival));
+
+        test.consensus.resume();
+
+        assertThat(acquiredDuringStall.join()).isFalse();
+        pass(Duration.ofMillis(14_999));
+        assertThat(kv(Verb.LOCK, "k", rival)).isFalse();
+        pass(Duration.ofMillis(1));
+        assertThat(kv(Verb.LOCK, "k", rival)).isTrue();
+    }
+
+    @Test
+    void newLeaderStartsLockDelayThatPreviousLeaderLeftPending() {
+        String holder = create("", "", 15 * SECOND);
+        String rival = create("", "", 0);
+        kv(Verb.LOCK, "k", holder);
+        test.consensus.stall();
+        propose(() -> test.session("destroy", holder));
+        pass(Duration.ofSeconds(27));
+        propose(() -> test.put("advances the cluster time", ""));
+        test.consensus.depose();
+        test.consensus.resume();
+
+        test.consensus.elect();
+
+        pass(Duration.ofMillis(14_999));
+        assertThat(kv(Verb.LOCK, "k", rival)).isFalse();
+        pass(Duration.ofMillis(1));
+        assertThat(kv(Verb.LOCK, "k", rival)).isTrue();
+    }
+
+    @Test
+    void slowCreationAndRenewalCountTheirTtlFromTheResponse() {
+        awaitLeaderDuties();
+        String renewed = create("", "10s", 0);
+        String abandoned = create("", "10s", 0);
+        test.consensus.stall();
+        CompletableFuture<String> renewal = propose(() -> test.session("renew", renewed));
+        CompletableFuture<String> creation = propose(() -> create("", "10s", 0));
+        pass(Duration.ofSeconds(27));
+        await().alias("expiry proposed").until(() -> test.consensus.uncommitted() == 3);
+
+        test.consensus.resume();
+
+        assertThat(renewal.join()).contains(renewed);
+        String created = creation.join();
+        assertThat(lives(abandoned)).isFalse();
+        pass(Duration.ofMillis(19_999));
+        awaitLeaderDuties();
+        assertThat(List.of(renewed, created)).allMatch(this::lives);
+        pass(Duration.ofMillis(1));
+        await().until(() -> !lives(renewed) && !lives(created));
+    }
+
     @Test
     void keysGoWithASessionThatDeletes() {
         String a = create("delete", "", 0);
@@ -104,9 +184,10 @@ class SessionEndpointTest {
         assertThat(lives(free)).isFalse();
     }
 
-    /** The term begins with a full time for all sessions; after this it has begun. */
-    private void awaitBegunTerm() {
-        for (String member : List.of("m1", "m2")) {
+    /** Returns after every duty of the leader has run at least once. */
+    private void awaitLeaderDuties() {
+        for (int i = 0; i < 2; i++) {
+            String member = "m" + UUID.randomUUID();
             test.members.put(member, "10.0.0.2", 0, Members.State.ALIVE);
             await().atMost(Duration.ofSeconds(10))
                     .until(() -> !test.text("GET /v1/health/node/", member).equals("[]"));
@@ -115,7 +196,7 @@ class SessionEndpointTest {
 
     @Test
     void aSessionEndsWhenItsTimeIsUpTwiceAndNotBefore() {
-        awaitBegunTerm();
+        awaitLeaderDuties();
         String a = create("", "10s", 0);
         pass(Duration.ofMillis(19_999));
         assertThat(test.session("renew", a)).contains(a);

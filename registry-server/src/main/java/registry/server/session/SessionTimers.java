@@ -1,0 +1,99 @@
+package registry.server.session;
+
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import registry.server.state.StateStore;
+
+/**
+ * Decides on the leader when to propose the expiry of a session. Thread-safe.
+ *
+ * <p>The replicated deadline counts from the moment at which a renewal was proposed, but the client
+ * counts from the response, which a slow disk can delay by longer than the TTL. The leader
+ * therefore does not expire a session while a renewal is running, and restarts the session's timer
+ * when the renewal returns. These timers are not replicated: they only postpone a proposal, and a
+ * new leader restarts every TTL anyway.
+ */
+public final class SessionTimers {
+    /**
+     * @param renewals the number of running renewals
+     * @param deadline the earliest expiry, as {@link registry.server.state.State#time}
+     */
+    private record Timer(int renewals, long deadline) {
+        Timer plus(Timer other) {
+            return new Timer(renewals + other.renewals, Math.max(deadline, other.deadline));
+        }
+    }
+
+    private final StateStore store;
+    private final LongSupplier time;
+    private final Map<String, Timer> timers = new ConcurrentHashMap<>();
+
+    /**
+     * @param time the leader's current {@link registry.server.state.State#time}
+     */
+    public SessionTimers(StateStore store, LongSupplier time) {
+        this.store = store;
+        this.time = time;
+    }
+
+    /** Runs a creation or renewal, and restarts the session's timer when it returns. */
+    <T> T renewing(String id, Supplier<T> renewal) {
+        timers.merge(id, new Timer(1, 0), Timer::plus);
+        try {
+            return renewal.get();
+        } finally {
+            LiveSession live = session(id);
+            long deadline = live == null ? 0 : time.getAsLong() + live.graceMillis();
+            timers.merge(id, new Timer(-1, deadline), Timer::plus);
+            removeIfUnused(id);
+        }
+    }
+
+    /** Returns whether the session is in the current state. */
+    boolean exists(String id) {
+        return session(id) != null;
+    }
+
+    /** Returns the IDs of the sessions that should expire now. */
+    public List<String> due() {
+        timers.keySet().forEach(this::removeIfUnused);
+        long now = time.getAsLong();
+        return sessionsWithTtl()
+                .filter(live -> deadline(live) <= now)
+                .map(live -> live.session().id())
+                .toList();
+    }
+
+    /** Returns the earliest deadline, or empty if no session has a TTL. */
+    public OptionalLong nextDeadline() {
+        return sessionsWithTtl().mapToLong(this::deadline).min();
+    }
+
+    private Stream<LiveSession> sessionsWithTtl() {
+        return store.current().table(SessionTable.SESSIONS).rows().values().stream()
+                .filter(live -> live.graceMillis() > 0);
+    }
+
+    private long deadline(LiveSession live) {
+        Timer timer = timers.get(live.session().id());
+        if (timer == null) {
+            return live.deadline();
+        }
+        return timer.renewals() > 0 ? Long.MAX_VALUE : Math.max(live.deadline(), timer.deadline());
+    }
+
+    private @Nullable LiveSession session(String id) {
+        return store.current().get(SessionTable.SESSIONS, id);
+    }
+
+    private void removeIfUnused(String id) {
+        timers.computeIfPresent(
+                id, (_, timer) -> timer.renewals() == 0 && !exists(id) ? null : timer);
+    }
+}
