@@ -192,7 +192,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         status.starting("looking for the other servers");
         cluster.membership.awaitOpened();
         status.starting("loading services and checks");
-        local.start(config.definitions());
+        local.load(config.definitions());
         reload.watch(config);
         cluster.membership.onFatal(why -> {
             log.error("leaving the cluster: {}", why);
@@ -213,6 +213,10 @@ public final class Agent implements AgentControl, AutoCloseable {
                             cluster::refusedDatacenter,
                             found -> cluster.members.announce(Members.WARNING, found)));
         }
+        // Nothing above may follow the announcement: an agent that fails during startup must not
+        // look like a restarted one to the other members.
+        cluster.membership.announce();
+        local.startSync();
         log.info(
                 "agent started: node={} data_dir={}",
                 config.node().name(),

@@ -1,14 +1,17 @@
 package registry.agent.gossip;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.net.InetSocketAddress;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.Datagram.Kind;
 import registry.agent.gossip.GossipMessage.Comparison;
+import registry.agent.gossip.GossipMessage.Envelope;
 import registry.api.os.LruMap;
 
 /**
@@ -45,7 +48,7 @@ class Dissemination {
 
     private long spreadAt = Peer.NEVER;
     private long lastSpread = Long.MIN_VALUE / 2;
-    private final Map<String, String> broadcasts = new LruMap<>(BROADCASTS);
+    private final Map<UUID, Boolean> broadcasts = new LruMap<>(BROADCASTS);
 
     private long nextComparison;
     private long nextExchange = Long.MIN_VALUE;
@@ -73,36 +76,65 @@ class Dissemination {
 
     // Messages
 
-    void tell(@Nullable InetSocketAddress to, GossipMessage message) {
-        if (to != null) {
-            node.act(new Output.Tell(List.of(to), message));
+    /** Sends a message that only the node of this record accepts. */
+    void tell(@Nullable MemberRecord to, GossipMessage message) {
+        InetSocketAddress address = to == null ? null : to.at();
+        if (to != null && address != null) {
+            node.act(new Output.Tell(List.of(address), message.to(List.of(to.id()))));
         }
     }
 
-    /** Sends this node's record, and what it says of others. */
-    void tell(@Nullable InetSocketAddress to, List<MemberRecord> members) {
+    /** Sends this node's record together with records of other members. */
+    void tell(@Nullable MemberRecord to, List<MemberRecord> members) {
         tell(to, GossipMessage.of(node.record(), clock.upMillis(), members));
     }
 
-    /** Asks for all that the member knows. */
-    void greet(@Nullable InetSocketAddress to) {
-        tell(to, GossipMessage.hello(node.record(), clock.upMillis()));
+    /** Requests a member's whole table. */
+    void greet(MemberRecord to) {
+        tell(to, hello());
+    }
+
+    private GossipMessage hello() {
+        return GossipMessage.hello(node.record(), clock.upMillis());
+    }
+
+    /** Contacts a seed, and either requests its whole table or only compares digests. */
+    void contact(Seed seed, boolean wantsTable) {
+        GossipMessage message = wantsTable ? hello() : comparison(0, List.of());
+        node.act(
+                new Output.Tell(
+                        List.of(seed.address()),
+                        seed.isJoinAddress()
+                                ? message.in(new Envelope(List.of(), seed.addressText()))
+                                : message.to(List.of(seed.nodeId()))));
+    }
+
+    /** Tells the sender of a join request which node it has reached. */
+    void respondToJoin(MemberRecord to, String joinAddress) {
+        var response = GossipMessage.of(node.record(), clock.upMillis(), List.of());
+        node.act(
+                new Output.Tell(
+                        List.of(Objects.requireNonNull(to.at())),
+                        response.in(new Envelope(List.of(to.id()), joinAddress))));
     }
 
     /**
-     * Tells all neighbours what has the sender's own record, and some of them what is passed on.
+     * Sends a message to all neighbors if it has its sender's own record, and otherwise to the next
+     * neighbor in each ring.
      *
-     * @param from who has told this node, and is left out
+     * @param from the process that sent the message to this node, which is left out
      */
     void tellNeighbours(GossipMessage message, @Nullable UUID from) {
-        List<InetSocketAddress> to = new ArrayList<>();
-        for (Peer peer : detector.neighbours()) {
-            if ((peer.isNext || message.self() != null) && !peer.id.equals(from)) {
-                to.add(peer.at);
-            }
-        }
-        if (!to.isEmpty()) {
-            node.act(new Output.Tell(to, message));
+        List<Peer> receivers =
+                detector.neighbours().stream()
+                        .filter(peer ->
+                                (peer.isNext || message.self() != null) && !peer.id.equals(from))
+                        .toList();
+        if (!receivers.isEmpty()) {
+            node.act(
+                    new Output.Tell(
+                            receivers.stream().map(peer -> peer.at).toList(),
+                            message.to(receivers.stream().map(peer -> peer.nodeId).toList())));
         }
     }
 
@@ -146,14 +178,15 @@ class Dissemination {
     /** Something for all members, which each passes on when it sees it for the first time. */
     void broadcast(UUID from, GossipMessage message) {
         String name = message.broadcast();
-        if (name == null || broadcasts.put(name, name) != null) {
+        if (name == null
+                || broadcasts.put(UUID.nameUUIDFromBytes(name.getBytes(UTF_8)), true) != null) {
             return;
         }
         if (from.equals(node.id())) {
             tellNeighbours(message.by(node.record(), clock.upMillis()), null);
         } else {
             node.act(new Output.Deliver(message));
-            tellNeighbours(message, from);
+            tellNeighbours(message.forForwarding(), from);
         }
     }
 
@@ -167,8 +200,7 @@ class Dissemination {
         }
         long digest = node.table.digest();
         if (digest == settled) {
-            node.some(1, detector.neighbours(), peer -> !peer.isProbed)
-                    .forEach(peer -> compare(peer.at));
+            node.some(1, detector.neighbours(), peer -> !peer.isProbed).forEach(this::compare);
         } else {
             settledAt = now;
         }
@@ -177,17 +209,24 @@ class Dissemination {
                 now + (now - settledAt > SETTLING ? RARE_COMPARE_INTERVAL : COMPARE_INTERVAL);
     }
 
-    void compare(@Nullable InetSocketAddress with) {
+    void compare(Peer with) {
+        node.table.ofProcess(with.id).ifPresent(this::compare);
+    }
+
+    void compare(MemberRecord with) {
         compare(with, 0, List.of());
     }
 
-    void compare(@Nullable InetSocketAddress with, int hop, List<MemberRecord> members) {
-        var ours = new Comparison(hop, node.table.digest());
-        tell(with, GossipMessage.comparison(node.record(), clock.upMillis(), ours, members));
+    void compare(@Nullable MemberRecord with, int hop, List<MemberRecord> members) {
+        tell(with, comparison(hop, members));
     }
 
-    void onComparison(
-            @Nullable InetSocketAddress from, Comparison theirs, List<MemberRecord> members) {
+    private GossipMessage comparison(int hop, List<MemberRecord> members) {
+        var ours = new Comparison(hop, node.table.digest());
+        return GossipMessage.comparison(node.record(), clock.upMillis(), ours, members);
+    }
+
+    void onComparison(@Nullable MemberRecord from, Comparison theirs, List<MemberRecord> members) {
         MemberTable table = node.table;
         long digest = table.digest();
         boolean canWait = theirs.hop() == 0 && (digest != settled || clock.now() < nextExchange);

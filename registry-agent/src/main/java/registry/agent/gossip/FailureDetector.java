@@ -320,7 +320,10 @@ class FailureDetector {
             }
             case PING_REQ -> {
                 if (member(asker).isPresent()) {
-                    send(Kind.PING, node.id(), target, target, from, asker);
+                    // A host with several addresses may send from one that it does not advertise.
+                    InetSocketAddress requester =
+                            node.table.ofProcess(source).map(MemberRecord::at).orElse(from);
+                    send(Kind.PING, node.id(), target, target, requester, asker);
                 }
             }
             case ACK -> {

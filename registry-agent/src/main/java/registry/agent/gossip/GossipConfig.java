@@ -54,27 +54,20 @@ public record GossipConfig(
                 keyring);
     }
 
-    /**
-     * Where the port is opened. The wildcard is narrowed to the advertised address where that is
-     * one of ours: JGroups compares addresses by value.
-     */
-    InetAddress listenAddress() {
-        try {
-            return bindAddress.isAnyLocalAddress()
-                            && NetworkInterface.getByInetAddress(advertiseAddress) != null
-                    ? advertiseAddress
-                    : bindAddress;
-        } catch (SocketException e) {
-            return bindAddress;
-        }
-    }
-
     /** Whether an address is this node's own gossip port. */
     boolean isSelf(InetSocketAddress other) {
         return other.getPort() == port
                 && (advertiseAddress.equals(other.getAddress())
                         || bindAddress.equals(other.getAddress())
-                        || bindAddress.isAnyLocalAddress()
-                                && other.getAddress().isLoopbackAddress());
+                        || bindAddress.isAnyLocalAddress() && isLocal(other.getAddress()));
+    }
+
+    private static boolean isLocal(InetAddress address) {
+        try {
+            return address.isLoopbackAddress()
+                    || NetworkInterface.getByInetAddress(address) != null;
+        } catch (SocketException e) {
+            return false;
+        }
     }
 }

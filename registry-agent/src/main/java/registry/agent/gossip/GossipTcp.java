@@ -38,8 +38,8 @@ final class GossipTcp extends TCP {
 
     private static final int ID_BYTES = 16;
 
-    /** Larger than the table of a thousand members. */
-    private static final int MAX_BYTES = 1 << 20;
+    /** Leaves room for a full member table and the rest of its message. */
+    static final int MAX_BYTES = MemberTable.MAX_TABLE_BYTES + (256 << 10);
 
     /** Messages up to this size are not counted. */
     private static final int SMALL_BYTES = 16 << 10;
@@ -55,7 +55,7 @@ final class GossipTcp extends TCP {
 
     GossipTcp(GossipConfig config, GossipSockets sockets) {
         setSocketFactory(sockets);
-        setBindAddress(config.listenAddress());
+        setBindAddress(config.bindAddress());
         setBindPort(config.port());
         setPortRange(0);
         setExternalAddr(config.advertiseAddress());

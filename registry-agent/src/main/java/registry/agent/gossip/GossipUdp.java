@@ -29,7 +29,7 @@ final class GossipUdp implements AutoCloseable {
     GossipUdp(GossipConfig config, Consumer<Input> protocol) throws ListenException {
         this.cipher = new DatagramCipher(config.keyring());
         this.protocol = protocol;
-        InetAddress bind = config.listenAddress();
+        InetAddress bind = config.bindAddress();
         try {
             socket = new DatagramSocket(config.port(), bind);
         } catch (IOException e) {

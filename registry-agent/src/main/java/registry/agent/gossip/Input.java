@@ -14,8 +14,11 @@ sealed interface Input {
      */
     record Tick(long wallMillis) implements Input {}
 
-    /** Where members may be that this node does not know yet: an attempt to join. */
-    record Seeds(Collection<InetSocketAddress> addresses) implements Input {}
+    /** An attempt to join: the addresses at which members may be found. */
+    record Seeds(Collection<Seed> seeds) implements Input {}
+
+    /** The agent's startup has completed, so this node becomes visible to the other members. */
+    record Started() implements Input {}
 
     record Packet(Datagram datagram, InetSocketAddress from) implements Input {}
 

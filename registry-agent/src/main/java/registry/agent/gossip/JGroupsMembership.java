@@ -12,6 +12,8 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
@@ -21,6 +23,7 @@ import java.util.UUID;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -30,6 +33,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
@@ -38,6 +42,7 @@ import registry.api.ApiException;
 import registry.api.Member;
 import registry.api.net.IpText;
 import registry.api.os.ListenException;
+import registry.api.os.LogLimit;
 
 /**
  * Gossip as the rest of the agent sees it: a member of the {@link GossipChannel}. Before it is
@@ -55,10 +60,13 @@ public final class JGroupsMembership implements Membership {
      */
     private static final long FIRST_RETRY_MILLIS = 1_000;
 
-    /** The longest pause while no other member is known: one may have started since. */
+    /** The longest pause between join attempts while this agent knows no other live server. */
     private static final long ALONE_RETRY_MILLIS = 8_000;
 
     private static final long JOIN_NANOS = 5_000_000_000L;
+
+    /** How long the startup waits for a server to acknowledge this node's first announcement. */
+    private static final long ANNOUNCE_TIMEOUT_MILLIS = 1_000;
 
     private final GossipConfig config;
     private final AgentConfig.Gossip options;
@@ -78,6 +86,14 @@ public final class JGroupsMembership implements Membership {
     private final SWIM protocol;
     private final CompletableFuture<Void> opened = new CompletableFuture<>();
     private final CompletableFuture<Void> hasLeft = new CompletableFuture<>();
+    private final CompletableFuture<Void> announced = new CompletableFuture<>();
+    private final LogLimit warnings = new LogLimit(Duration.ofSeconds(30));
+
+    /** The current join addresses, each with the node that last responded there, if any. */
+    private final Map<String, Optional<MemberRecord>> joinResponses = new ConcurrentHashMap<>();
+
+    /** When the join addresses were last contacted, by {@link SWIM#now}. */
+    private volatile long lastJoinAttempt;
 
     /** Whether the listeners know of the last change; many changes may come at once. */
     private final AtomicBoolean changeTold = new AtomicBoolean(true);
@@ -125,7 +141,7 @@ public final class JGroupsMembership implements Membership {
                         id,
                         seeds.incarnation(),
                         0,
-                        State.ALIVE,
+                        State.STARTING,
                         System.currentTimeMillis());
         sockets = new GossipSockets(config.keyring());
         dialer = new JoinDialer(seeds, sockets);
@@ -148,8 +164,8 @@ public final class JGroupsMembership implements Membership {
     // Opening
 
     /**
-     * Opens the port and forms or joins the cluster. With nobody to look for this node begins
-     * alone, without waiting.
+     * Opens the port, learns the members of the cluster, and checks this node's name. Other members
+     * do not see this node before {@link #announce}.
      *
      * @throws IOException when the port can't be opened, when nobody of {@code startJoin} answers,
      *     and when a member that is alive has this node's name or id; the message is for the user
@@ -207,12 +223,24 @@ public final class JGroupsMembership implements Membership {
     }
 
     /**
-     * Says why the port can't be opened, which JGroups does not.
+     * Makes this node a member that others can see. The agent calls this when its startup can no
+     * longer fail and its checks are running. Blocks until a server has acknowledged the
+     * announcement, for at most one second.
+     */
+    public void announce() {
+        protocol.accept(new Input.Started());
+        // Nodes that were starting at the same time have not seen each other yet.
+        contactSeeds();
+        announced.completeOnTimeout(null, ANNOUNCE_TIMEOUT_MILLIS, MILLISECONDS).join();
+    }
+
+    /**
+     * * Says why the port can't be opened, which JGroups does not.
      *
      * @throws ListenException when another program has it, or this machine has no such address
      */
     private void requirePort() throws ListenException {
-        InetAddress address = config.listenAddress();
+        InetAddress address = config.bindAddress();
         try (var socket = new ServerSocket()) {
             socket.bind(new InetSocketAddress(address, config.port()));
         } catch (IOException e) {
@@ -222,7 +250,8 @@ public final class JGroupsMembership implements Membership {
     }
 
     private void connect() throws IOException {
-        CompletableFuture<Void> kept = CompletableFuture.runAsync(seeds::keepIncarnation);
+        // The incarnation must be durable before other members learn it.
+        CompletableFuture<Void> kept = CompletableFuture.runAsync(seeds::write);
         try {
             var channel = new GossipChannel(config, id, sockets, protocol);
             synchronized (closing) {
@@ -250,26 +279,110 @@ public final class JGroupsMembership implements Membership {
         }
     }
 
-    /** Looks for members, and writes where the present ones are: all may restart at once. */
-    private void joinAgain(long pauseMillis) {
-        long pause = Math.min(pauseMillis, Math.max(1, options.retryInterval().toMillis()));
-        Thread.startVirtualThread(() -> protocol.accept(new Input.Seeds(seeds.addresses())));
-        Set<InetSocketAddress> living = table.addresses();
-        if (living.size() > 1 && ownRecord().state() == State.ALIVE) {
-            memberFileWriter.execute(() -> seeds.remember(living));
+    /**
+     * Contacts the seeds with exponential backoff up to {@code retry_interval}, and remembers the
+     * current members. The backoff is limited while no other server is alive, so that replaced
+     * servers are found quickly.
+     */
+    private void joinAgain(long backoffMillis) {
+        List<MemberRecord> others =
+                table.all().stream()
+                        .filter(member -> member.lives() && !member.process().equals(id))
+                        .toList();
+        long limit = Math.max(1, options.retryInterval().toMillis());
+        boolean lacksServers =
+                others.isEmpty()
+                        || !config.server() && others.stream().noneMatch(MemberRecord::server);
+        if (backoffMillis <= ALONE_RETRY_MILLIS
+                || lacksServers
+                || SWIM.now() - lastJoinAttempt >= backoffMillis) {
+            contactSeeds();
         }
-        long next = living.size() > 1 ? 2 * pause : Math.min(2 * pause, ALONE_RETRY_MILLIS);
-        later(() -> joinAgain(next), pause);
+        if (!others.isEmpty() && ownRecord().state() == State.ALIVE && seeds.remember(others)) {
+            memberFileWriter.execute(seeds::write);
+        }
+        long pause = Math.min(Math.min(backoffMillis, limit), ALONE_RETRY_MILLIS);
+        later(() -> joinAgain(Math.min(2 * backoffMillis, limit)), pause);
+    }
+
+    private void contactSeeds() {
+        lastJoinAttempt = SWIM.now();
+        Thread.startVirtualThread(() -> {
+            List<Seed> all = seeds.seeds();
+            Set<String> joinAddresses =
+                    all.stream()
+                            .filter(Seed::isJoinAddress)
+                            .map(Seed::addressText)
+                            .collect(toSet());
+            joinResponses.keySet().retainAll(joinAddresses);
+            joinAddresses.forEach(address -> joinResponses.putIfAbsent(address, Optional.empty()));
+            protocol.accept(new Input.Seeds(all));
+        });
+    }
+
+    /** Returns the node at a join address, or null if none is known there. */
+    private @Nullable MemberRecord nodeAt(String joinAddress) {
+        return table.all().stream()
+                .filter(member ->
+                        member.lives()
+                                && joinAddress.equals(
+                                        IpText.withPort(member.address(), member.port())))
+                .findFirst()
+                .or(() -> joinResponses.getOrDefault(joinAddress, Optional.empty()))
+                .orElse(null);
+    }
+
+    @Override
+    public Set<String> joinTargets() {
+        return joinResponses.keySet().stream()
+                .map(this::nodeAt)
+                .filter(Objects::nonNull)
+                .map(MemberRecord::id)
+                .collect(toSet());
+    }
+
+    /**
+     * Returns how many of the addresses do not belong to another datacenter.
+     *
+     * @throws ApiException with Consul's message if all of them do
+     */
+    private int requireSameDatacenter(List<Seed> joined) {
+        List<String> errors = new ArrayList<>();
+        for (Seed seed : joined) {
+            MemberRecord responder = nodeAt(seed.addressText());
+            if (responder != null && isOfOtherDatacenter(responder)) {
+                errors.add(
+                        "Failed to join %s: Member '%s' part of wrong datacenter '%s'"
+                                .formatted(
+                                        IpText.shortest(seed.address().getAddress()),
+                                        responder.name(),
+                                        responder.datacenter()));
+            }
+        }
+        if (errors.size() == joined.size()) {
+            throw JoinDialer.failure(errors);
+        }
+        return joined.size() - errors.size();
+    }
+
+    private boolean isOfOtherDatacenter(MemberRecord member) {
+        return !member.datacenter().equals(first.datacenter());
     }
 
     private void awaitAcceptance() throws IOException {
-        if (!options.startJoin().isEmpty()) {
-            try {
-                dialer.all(options.startJoin());
-            } catch (ApiException e) {
-                throw new IOException("failed to join: " + e.text(), e);
+        try {
+            List<Seed> joined =
+                    options.startJoin().isEmpty() ? List.of() : dialer.all(options.startJoin());
+            awaitNameCheck();
+            if (!joined.isEmpty()) {
+                requireSameDatacenter(joined);
             }
+        } catch (ApiException e) {
+            throw new IOException("failed to join: " + e.text(), e);
         }
+    }
+
+    private void awaitNameCheck() throws IOException {
         boolean others = seeks();
         long since = SWIM.now();
         while (!fatal.isDone() && !nameConflict.passes(SWIM.now(), others, since)) {
@@ -293,6 +406,21 @@ public final class JGroupsMembership implements Membership {
                 }
             }
             case Output.Deliver news -> receive(news.message());
+            case Output.JoinResponse(String address, MemberRecord responder) -> {
+                joinResponses.replace(address, Optional.of(responder));
+                later(this::onChanged, 0);
+            }
+            case Output.WrongDatacenter(MemberRecord member) -> {
+                if (warnings.allows(member.address())) {
+                    log.warn(
+                            "rejected member of another datacenter: node={} address={} datacenter={} local_datacenter={}",
+                            member.name(),
+                            member.address(),
+                            member.datacenter(),
+                            first.datacenter());
+                }
+            }
+            case Output.Announced _ -> announced.complete(null);
             case Output.Left left -> hasLeft.complete(null);
             case Output.GiveUp why -> fatal.complete(why.reason());
             case Output.Log line when line.isError() -> log.error("{}", line.line());
@@ -324,7 +452,9 @@ public final class JGroupsMembership implements Membership {
         if (message.keyringAsk() != null && asker != null && asker.at() != null) {
             List<InetSocketAddress> to = List.of(asker.at());
             keyrings.onAsk(message.keyringAsk())
-                    .thenAccept(answer -> protocol.tell(to, GossipMessage.answer(answer)));
+                    .thenAccept(answer ->
+                            protocol.tell(
+                                    to, GossipMessage.answer(answer).to(List.of(asker.id()))));
         }
     }
 
@@ -370,14 +500,22 @@ public final class JGroupsMembership implements Membership {
     @Override
     public int join(List<String> addresses) {
         opened.join();
-        List<InetSocketAddress> answered = dialer.all(addresses);
-        protocol.accept(new Input.Seeds(answered));
+        List<Seed> reachable = dialer.all(addresses);
+        reachable.forEach(seed -> joinResponses.put(seed.addressText(), Optional.empty()));
+        protocol.accept(new Input.Seeds(reachable));
         // Consul's join returns when the members are known; so does this, within a limit.
         long deadline = System.nanoTime() + JOIN_NANOS;
-        while (System.nanoTime() < deadline && !table.addresses().containsAll(answered)) {
+        while (System.nanoTime() < deadline && !reachable.stream().allMatch(this::isJoinFinished)) {
             LockSupport.parkNanos(20_000_000);
         }
-        return answered.size();
+        return requireSameDatacenter(reachable);
+    }
+
+    private boolean isJoinFinished(Seed seed) {
+        MemberRecord responder = nodeAt(seed.addressText());
+        return responder != null
+                && (isOfOtherDatacenter(responder)
+                        || table.ofProcess(responder.process()).isPresent());
     }
 
     @Override
@@ -387,6 +525,7 @@ public final class JGroupsMembership implements Membership {
         hasLeft.completeOnTimeout(null, LEAVE_MILLIS, MILLISECONDS).join();
         if (!options.rejoinAfterLeave()) {
             seeds.remember(List.of());
+            seeds.write();
         }
     }
 

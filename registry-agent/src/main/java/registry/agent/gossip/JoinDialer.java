@@ -22,23 +22,28 @@ record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
      *
      * @throws ApiException REFUSED when none did, with a line for each
      */
-    List<InetSocketAddress> all(List<String> addresses) {
-        List<InetSocketAddress> answered = new ArrayList<>();
+    List<Seed> all(List<String> addresses) {
+        List<Seed> answered = new ArrayList<>();
         List<String> errors = new ArrayList<>();
         for (String address : addresses) {
             try {
-                answered.add(one(address));
+                answered.add(Seed.joinAddress(one(address)));
                 seeds.add(address);
             } catch (IOException e) {
                 errors.add(e.getMessage());
             }
         }
         if (answered.isEmpty()) {
-            String count = errors.size() == 1 ? "1 error" : errors.size() + " errors";
-            throw ApiException.refused(
-                    "%s occurred:\n\t* %s\n\n".formatted(count, String.join("\n\t* ", errors)));
+            throw failure(errors);
         }
         return answered;
+    }
+
+    /** Returns the error for a join in which every address failed. */
+    static ApiException failure(List<String> errors) {
+        String count = errors.size() == 1 ? "1 error" : errors.size() + " errors";
+        return ApiException.refused(
+                "%s occurred:\n\t* %s\n\n".formatted(count, String.join("\n\t* ", errors)));
     }
 
     private InetSocketAddress one(String address) throws IOException {

@@ -82,6 +82,15 @@ final class LocalNode {
         record = record.with(facts, incarnation, version, record.state(), record.since());
     }
 
+    /** Returns whether the agent's startup has not completed yet. */
+    boolean isStarting() {
+        return record.state() == State.STARTING;
+    }
+
+    void started() {
+        record = record.in(State.ALIVE, record.since());
+    }
+
     void leave() {
         record = record.in(State.LEAVING, record.since());
     }
@@ -96,25 +105,22 @@ final class LocalNode {
     }
 
     /**
-     * Checks what a member says of this node: an earlier process, or a state other than alive.
+     * Checks a record that has this node's process, name or node ID. If this node did not write the
+     * record and other members could prefer it, the incarnation is raised above it.
      *
-     * @return whether the record has to be sent to all again, because it now overrides that one
+     * @return whether this node has to announce a new version of its own record
      */
     boolean refutes(MemberRecord update) {
-        if (record.state() != State.ALIVE) {
+        if (record.state() == State.LEAVING || update.incarnation() < record.incarnation()) {
             return false;
         }
-        if (!update.process().equals(id())) {
-            if (update.incarnation() < record.incarnation()) {
-                return false;
-            }
+        if (!update.hasSameIdentity(record)
+                || update.incarnation() > record.incarnation()
+                || update.version() > record.version()) {
             change(record.facts(), update.incarnation() + 1, record.version());
             return true;
         }
-        if (update.version() < record.version()) {
-            return false; // the present record does
-        }
-        change(record.facts(), record.incarnation(), update.version());
-        return update.state() != State.ALIVE;
+        // The current record already supersedes an older version.
+        return update.version() == record.version() && !update.equals(record);
     }
 }

@@ -3,11 +3,13 @@ package registry.agent.gossip;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import registry.api.Member;
+import registry.api.json.Json;
 import registry.server.leader.Members;
 import registry.server.leader.Members.Peer;
 import registry.server.leader.Members.State;
@@ -38,6 +40,60 @@ record MemberRecord(
         State state,
         long since) {
     private static final String PRUNED = "pruned";
+    private static final int MAX_PORT = 65_535;
+
+    /**
+     * How far an incarnation may be ahead of the local clock. The limit advances with the clock, so
+     * a member can always refute a forged record with a higher incarnation. The margin of about a
+     * thousand years exceeds any clock error.
+     */
+    static final long INCARNATION_MARGIN_MILLIS = Duration.ofDays(365_000).toMillis();
+
+    /** Returns the member's datacenter, or an empty string if the record names none. */
+    String datacenter() {
+        return tags.getOrDefault("dc", "");
+    }
+
+    /** Returns whether a record that was received from the network may be used at all. */
+    boolean isWellFormed(long wallMillis) {
+        return !name.isBlank()
+                && at() != null
+                && rpcPort >= 0
+                && rpcPort <= MAX_PORT
+                && incarnation <= wallMillis + INCARNATION_MARGIN_MILLIS;
+    }
+
+    /** Returns whether both records agree in the fields that never change while a process runs. */
+    boolean hasSameIdentity(MemberRecord other) {
+        return process.equals(other.process)
+                && isSameNode(other)
+                && server == other.server
+                && rpcPort == other.rpcPort
+                && tags.equals(other.tags);
+    }
+
+    /** Returns whether both records have the same node ID, name and gossip address. */
+    boolean isSameNode(MemberRecord other) {
+        return id.equals(other.id) && name.equals(other.name) && sharesAddress(other);
+    }
+
+    /**
+     * Returns an upper bound for the size of this record as JSON. The bound does not change when
+     * other members mark the record as failed or left.
+     */
+    int maxJsonBytes() {
+        var marked = new TreeMap<>(facts);
+        marked.putIfAbsent(PRUNED, "1");
+        marked.putIfAbsent(Members.ENDED, "1");
+        return Json.write(
+                        with(
+                                marked,
+                                Long.MIN_VALUE,
+                                Long.MIN_VALUE,
+                                State.STARTING,
+                                Long.MIN_VALUE))
+                .length;
+    }
 
     /** As others see it, in another state. */
     MemberRecord in(State next, long now) {
@@ -139,7 +195,7 @@ record MemberRecord(
     Member member() {
         int status =
                 switch (state) {
-                    case ALIVE -> Member.ALIVE;
+                    case STARTING, ALIVE -> Member.ALIVE;
                     // Its `leave` has returned, and it only ends.
                     case LEAVING, LEFT -> Member.LEFT;
                     case FAILED -> Member.FAILED;

@@ -2,17 +2,20 @@ package registry.agent.gossip;
 
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.UUID;
 import java.util.stream.Collectors;
-import registry.api.json.Json;
+import java.util.stream.Stream;
 import registry.server.leader.Members.State;
 
 /**
@@ -23,8 +26,20 @@ import registry.server.leader.Members.State;
  * registry.server.leader.SerfHealthReconciler}.
  */
 final class MemberTable {
-    /** Of a record as JSON: no few invented members make the table too large to be sent. */
+    /** The maximum size of one record as JSON. */
     static final int MAX_RECORD_BYTES = 16 << 10;
+
+    /**
+     * The maximum size of all records as JSON, which is about 5,000 ordinary members. The whole
+     * table always fits in one message.
+     */
+    static final int MAX_TABLE_BYTES = 3 << 20;
+
+    /** The order in which departed members are evicted: those that left first, then the oldest. */
+    private static final Comparator<MemberRecord> EVICTION_ORDER =
+            Comparator.comparing((MemberRecord member) -> member.state() == State.FAILED)
+                    .thenComparingLong(MemberRecord::since)
+                    .thenComparing(MemberRecord::name);
 
     private final long failedMillis;
     private final long leftMillis;
@@ -32,6 +47,13 @@ final class MemberTable {
 
     /** The key of a member by the ID of its process, and by that of its node. */
     private final Map<Object, String> keys = new HashMap<>();
+
+    private final TreeSet<MemberRecord> departed = new TreeSet<>(EVICTION_ORDER);
+
+    /** The size of each record, by the member's key, and the sum of the sizes. */
+    private final Map<String, Integer> sizes = new HashMap<>();
+
+    private int totalBytes;
 
     /**
      * @param failedMillis how long a member that failed is kept
@@ -42,35 +64,87 @@ final class MemberTable {
         this.leftMillis = leftMillis;
     }
 
-    private void store(MemberRecord record) {
-        MemberRecord before = members.put(key(record.name()), record);
+    private void store(MemberRecord record, int bytes) {
+        String key = key(record.name());
+        MemberRecord before = members.get(key);
         if (before != null) {
-            keys.remove(before.process());
-            keys.remove(before.id(), key(before.name()));
+            drop(before);
         }
-        keys.put(record.process(), key(record.name()));
-        keys.put(record.id(), key(record.name()));
+        members.put(key, record);
+        keys.put(record.process(), key);
+        keys.put(record.id(), key);
+        sizes.put(key, bytes);
+        totalBytes += bytes;
+        if (record.state() == State.FAILED || record.state() == State.LEFT) {
+            departed.add(record);
+        }
     }
 
     private void drop(MemberRecord record) {
-        members.remove(key(record.name()));
-        keys.remove(record.process());
-        keys.remove(record.id(), key(record.name()));
+        String key = key(record.name());
+        members.remove(key);
+        keys.remove(record.process(), key);
+        keys.remove(record.id(), key);
+        departed.remove(record);
+        totalBytes -= Objects.requireNonNull(sizes.remove(key));
+    }
+
+    /** Stores this node's own record, to which no limit applies. */
+    synchronized void putOwn(MemberRecord own) {
+        store(own, own.maxJsonBytes());
     }
 
     /**
-     * Takes in a record, unless it is too large. A failed or departed member that this node has
-     * forgotten is not added again: others may still remember it.
+     * Stores a record if it supersedes the known one and fits in the table. A departed member that
+     * this node has already forgotten is not added again, although others may still remember it.
      *
-     * @return true when it says something new
+     * @return whether the record was stored
      */
     synchronized boolean merge(MemberRecord news, long now) {
-        if (!isNews(news) || isOver(news, now) || Json.write(news).length > MAX_RECORD_BYTES) {
+        if (!isNews(news) || isOver(news, now)) {
+            return false;
+        }
+        int bytes = news.maxJsonBytes();
+        if (bytes > MAX_RECORD_BYTES || !makeRoom(news, bytes)) {
             return false;
         }
         MemberRecord known = members.get(key(news.name()));
-        store(known == null ? news : news.after(known));
+        store(known == null ? news : news.after(known), bytes);
         return true;
+    }
+
+    /**
+     * Evicts departed members until a record fits. A live member is never evicted, and a departed
+     * member only evicts those that come earlier in the eviction order, so that all tables
+     * converge.
+     */
+    private boolean makeRoom(MemberRecord news, int bytes) {
+        String key = key(news.name());
+        while (bytes > sizes.getOrDefault(key, 0)
+                && totalBytes - sizes.getOrDefault(key, 0) + bytes > MAX_TABLE_BYTES) {
+            if (departed.isEmpty()
+                    || !news.lives() && EVICTION_ORDER.compare(departed.first(), news) >= 0) {
+                return false;
+            }
+            drop(departed.first());
+        }
+        return true;
+    }
+
+    /**
+     * Returns the live member that a record would replace or redefine. A member's own updates and
+     * its restart at the same address displace nobody.
+     */
+    synchronized Optional<MemberRecord> displacedBy(MemberRecord update) {
+        return Stream.of(key(update.name()), keys.get(update.id()))
+                .filter(Objects::nonNull)
+                .flatMap(key -> Stream.ofNullable(members.get(key)))
+                .filter(holder -> holder.lives() && update.incarnation() >= holder.incarnation())
+                .filter(holder ->
+                        holder.process().equals(update.process())
+                                ? !holder.hasSameIdentity(update)
+                                : !(update.lives() && holder.isSameNode(update)))
+                .findFirst();
     }
 
     /** Whether a record is later than what is known of its member. */
@@ -99,7 +173,7 @@ final class MemberTable {
      * operator has declared, beats FAILED whatever the versions are, because not all nodes received
      * the last one.
      */
-    private static boolean supersedes(MemberRecord news, MemberRecord known) {
+    static boolean supersedes(MemberRecord news, MemberRecord known) {
         if (news.incarnation() != known.incarnation()) {
             return news.incarnation() > known.incarnation();
         }
@@ -117,7 +191,7 @@ final class MemberTable {
 
     private static int rank(MemberRecord record) {
         return switch (record.state()) {
-            case ALIVE -> 0;
+            case STARTING, ALIVE -> 0;
             case LEAVING -> 1;
             case FAILED -> 2;
             case LEFT -> record.isPruned() ? 4 : 3;
@@ -126,8 +200,7 @@ final class MemberTable {
 
     /** Removes what failed or left too long ago. */
     synchronized boolean reap(long now) {
-        List<MemberRecord> over =
-                members.values().stream().filter(member -> isOver(member, now)).toList();
+        List<MemberRecord> over = departed.stream().filter(member -> isOver(member, now)).toList();
         over.forEach(this::drop);
         return !over.isEmpty();
     }
@@ -136,14 +209,30 @@ final class MemberTable {
         return switch (member.state()) {
             case FAILED -> now - member.since() > failedMillis;
             case LEFT -> now - member.since() > leftMillis;
-            case ALIVE, LEAVING -> false;
+            case STARTING, ALIVE, LEAVING -> false;
         };
     }
 
-    /** Of processes, incarnations, versions and states of the members that are shown. */
+    /** Returns a digest of the members that are shown. Tables that agree have the same digest. */
     synchronized long digest() {
         long sum = 0;
         for (MemberRecord member : shown()) {
+            if (member.state() == State.STARTING) {
+                continue;
+            }
+            if (member.state() == State.ALIVE) {
+                // Detects a forged record that has the version of the member's own record.
+                sum =
+                        31 * sum
+                                + Objects.hash(
+                                        member.id(),
+                                        member.address(),
+                                        member.port(),
+                                        member.server(),
+                                        member.rpcPort(),
+                                        member.tags(),
+                                        member.facts());
+            }
             sum = 31 * sum + member.process().toString().hashCode();
             sum = 31 * sum + member.incarnation();
             sum = 31 * sum + member.version();

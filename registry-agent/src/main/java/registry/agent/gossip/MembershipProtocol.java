@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SequencedMap;
 import java.util.Set;
 import java.util.UUID;
@@ -21,6 +22,10 @@ import registry.server.leader.Members.State;
  * FailureDetector} finds out who does not answer, and its {@link Dissemination} tells others. What
  * others say makes a member suspect; it can refute that until it is confirmed.
  *
+ * <p>Until {@link Input.Started}, the node only observes. It learns the member table and checks its
+ * name, but other members do not store its record. An agent that fails during startup therefore
+ * does not reset the failure timer of its previous process.
+ *
  * <p>{@link #step} takes an event and returns the actions that follow. It uses no thread, socket or
  * clock, so that tests can simulate a cluster. One thread at a time may call it.
  */
@@ -31,6 +36,9 @@ class MembershipProtocol {
     private static final long SEED_INTERVAL = 300;
 
     private static final long GREETING_INTERVAL = 5_000;
+
+    /** The maximum number of nodes that get the whole table within one greeting interval. */
+    private static final int MAX_GREETED = 1_024;
 
     /** Between two claims of the name; the longer one after the cluster has accepted this node. */
     private static final long CLAIM_INTERVAL = 500;
@@ -43,18 +51,25 @@ class MembershipProtocol {
     private final NameConflict nameConflict;
     private final FailureDetector detector;
     private final Dissemination dissemination;
+    private final Displacements displacements;
 
     private boolean running;
     private long nextUpkeep = Long.MIN_VALUE;
     private long nextClaim = Peer.NEVER;
 
     /** Where members may be that have not been asked yet. */
-    private final Deque<InetSocketAddress> seeds = new ArrayDeque<>();
+    private final Deque<Seed> seeds = new ArrayDeque<>();
 
     private long nextSeed = Peer.NEVER;
 
     /** The last process that was said to have this node's name or ID. */
     private @Nullable MemberRecord rival;
+
+    /** The process that has this node's name and responded that it has run longer. */
+    private @Nullable UUID olderRival;
+
+    /** Whether this node has started and no server has acknowledged its record yet. */
+    private boolean awaitsServerAck;
 
     /** Whether the member table has changed in this step. */
     private boolean changed;
@@ -88,6 +103,7 @@ class MembershipProtocol {
         this.nameConflict = nameConflict;
         this.detector = new FailureDetector(node);
         this.dissemination = new Dissemination(node, detector);
+        this.displacements = new Displacements(node);
     }
 
     /**
@@ -103,12 +119,13 @@ class MembershipProtocol {
         }
         switch (input) {
             case Input.Tick tick -> onTick(tick.wallMillis());
-            case Input.Seeds found -> lookFor(found.addresses());
+            case Input.Seeds found -> lookFor(found.seeds());
+            case Input.Started _ -> onStarted();
             case Input.Packet packet -> onDatagram(packet.datagram(), packet.from());
             case Input.Ping ping -> onPing(ping.from(), ping.wantsAck());
             case Input.Message message -> onMessage(message.from(), message.message());
             case Input.ConnectionLost lost -> detector.onConnectionLost(lost.at());
-            case Input.Refused refused -> detector.onRefused(refused.at());
+            case Input.Refused refused -> onRefused(refused.at());
             case Input.Broadcast own -> dissemination.broadcast(node.id(), own.message());
             case Input.Publish facts -> {
                 node.publish(facts.facts());
@@ -117,12 +134,13 @@ class MembershipProtocol {
             case Input.Leave leave -> leave();
             case Input.ForceLeave order -> forceLeave(order.name(), order.prune());
         }
+        displacements.takeUnrefuted().forEach(update -> apply(update, null, true));
         if (changed) {
             changed = false;
             List<MemberRecord> all = table.all();
             // A comparison also opens the connection, whose end tells that the process has ended.
-            detector.watch(Neighbours.of(node.id(), all))
-                    .forEach(peer -> dissemination.compare(peer.at));
+            detector.watch(Neighbours.of(node.id(), node.isStarting() ? List.of() : all))
+                    .forEach(dissemination::compare);
             failed = all.stream().filter(member -> member.state() == State.FAILED).toList();
             alive = Math.max(1, (int) all.stream().filter(MemberRecord::lives).count());
             node.act(new Output.Changed());
@@ -162,6 +180,10 @@ class MembershipProtocol {
         if (!neighbours.isEmpty()) {
             nameConflict.metOthers(time());
         }
+        if (node.isStarting()) {
+            // No member sends updates to a node that only observes.
+            node.some(1, table.all(), MemberRecord::lives).forEach(dissemination::compare);
+        }
         reconnect();
         changed |= table.reap(clock.wall());
     }
@@ -185,7 +207,7 @@ class MembershipProtocol {
 
     // Joining, leaving
 
-    private void lookFor(Collection<InetSocketAddress> addresses) {
+    private void lookFor(Collection<Seed> addresses) {
         seeds.clear();
         seeds.addAll(node.some(addresses.size(), addresses, any -> true));
         nextSeed = Math.min(clock.now(), nextSeed);
@@ -197,18 +219,39 @@ class MembershipProtocol {
      * to send its table to each of them.
      */
     private void askNextSeed() {
-        boolean isAlone = detector.neighbours().isEmpty();
-        Set<InetSocketAddress> known = table.addresses();
-        if (!isAlone) {
-            failed.forEach(member -> known.add(member.at())); // reconnect() asks them
-        }
-        seeds.removeAll(known);
+        boolean isAlone = table.all().stream().noneMatch(this::isLivePeer);
+        Set<InetSocketAddress> live = table.addresses();
+        seeds.removeIf(seed -> live.contains(seed.address()) || !isAlone && isReconnected(seed));
         nextSeed = seeds.isEmpty() ? Peer.NEVER : clock.now() + SEED_INTERVAL;
-        InetSocketAddress seed = seeds.poll();
-        if (isAlone) {
-            dissemination.greet(seed);
-        } else {
-            dissemination.compare(seed);
+        Seed seed = seeds.poll();
+        if (seed != null) {
+            dissemination.contact(seed, isAlone);
+        }
+    }
+
+    private boolean isLivePeer(MemberRecord member) {
+        return member.lives() && !member.process().equals(node.id());
+    }
+
+    /** Returns whether {@link #reconnect} already contacts the node that a seed expects. */
+    private boolean isReconnected(Seed seed) {
+        return failed.stream()
+                .anyMatch(member ->
+                        member.id().equals(seed.nodeId()) && seed.address().equals(member.at()));
+    }
+
+    /** Announces this node. The servers are told directly, because they authorize its requests. */
+    private void onStarted() {
+        node.started();
+        announce();
+        List<MemberRecord> servers =
+                table.all().stream()
+                        .filter(member -> member.server() && isLivePeer(member))
+                        .toList();
+        servers.forEach(server -> dissemination.tell(server, List.of()));
+        awaitsServerAck = !servers.isEmpty();
+        if (!awaitsServerAck) {
+            node.act(new Output.Announced());
         }
     }
 
@@ -225,7 +268,7 @@ class MembershipProtocol {
     /** Makes a new version of this node's record, and tells the neighbours. */
     private void announce() {
         MemberRecord own = node.next();
-        table.merge(own, clock.wall());
+        table.putOwn(own);
         changed = true;
         dissemination.add(own, null, false);
     }
@@ -246,7 +289,7 @@ class MembershipProtocol {
 
     private void forceLeave(String name, boolean prune) {
         MemberRecord known = table.find(name).orElse(null);
-        if (known == null || known.state() == State.ALIVE) {
+        if (known == null || known.state() == State.ALIVE || known.state() == State.STARTING) {
             return;
         }
         MemberRecord left = known.in(State.LEFT, clock.wall());
@@ -284,8 +327,19 @@ class MembershipProtocol {
             return;
         }
         detector.onAck(from);
+        if (awaitsServerAck && table.ofProcess(from).filter(MemberRecord::server).isPresent()) {
+            awaitsServerAck = false;
+            node.act(new Output.Announced());
+        }
         if (leaveAcks.remove(from) && leaveAcks.isEmpty()) {
             node.act(new Output.Left());
+        }
+    }
+
+    private void onRefused(InetSocketAddress address) {
+        detector.onRefused(address);
+        if (rival != null && address.equals(rival.at())) {
+            nameConflict.rivalIsDown();
         }
     }
 
@@ -299,41 +353,80 @@ class MembershipProtocol {
         } else if (member != null && isBack) {
             // When two processes connect to each other at once, one connection ends with all that
             // was sent on it.
-            dissemination.compare(member.at());
+            dissemination.compare(member);
         }
     }
 
     private void onMessage(UUID from, GossipMessage message) {
-        MemberRecord sender = message.self();
-        if (sender == null || !sender.process().equals(from)) {
-            sender = table.ofProcess(from).orElse(null);
+        MemberRecord self = message.self();
+        if (from.equals(node.id())
+                || !message.isFor(node.record().id())
+                || self != null && !self.isWellFormed(clock.wall())) {
+            return;
         }
-        InetSocketAddress place = sender == null ? null : sender.at();
+        // The own record of a forwarded broadcast is that of the member that sent it first.
+        MemberRecord own = self != null && self.process().equals(from) ? self : null;
+        if (own != null && message.envelope() != null) {
+            onEnvelope(own, message.envelope());
+        }
+        if (self != null && !isUsable(self)) {
+            return;
+        }
+        MemberRecord sender = own != null ? own : table.ofProcess(from).orElse(null);
+        List<MemberRecord> members =
+                message.members().stream()
+                        .filter(member -> member.state() != State.STARTING && isUsable(member))
+                        .toList();
         dissemination.broadcast(from, message);
         if (message.keyringAnswer() != null) {
-            node.act(new Output.Deliver(message));
+            node.act(new Output.Deliver(GossipMessage.answer(message.keyringAnswer())));
         }
-        message.members().forEach(member -> onUpdate(member, from));
-        boolean isCalledFailed = message.members().stream().anyMatch(node::isCalledFailed);
-        List<MemberRecord> refutations = refutations(message.members());
-        if (isCalledFailed || !refutations.isEmpty()) {
-            dissemination.tell(place, refutations);
+        MemberRecord before = node.record();
+        members.forEach(member -> onUpdate(member, from));
+        boolean hasRefuted =
+                !node.record().equals(before) || members.stream().anyMatch(node::isCalledFailed);
+        List<MemberRecord> refutations = refutations(members);
+        if (hasRefuted || !refutations.isEmpty()) {
+            dissemination.tell(sender, refutations);
         }
-        if (message.self() != null && message.self() == sender) {
-            onOwnRecord(sender, message.upMillis(), message.ask());
+        if (own != null) {
+            onOwnRecord(own, message.upMillis(), message.ask());
         } else if (message.ask()) {
-            dissemination.tell(place, List.of());
+            dissemination.tell(sender, List.of());
         }
         if (!message.members().isEmpty()) {
             nameConflict.welcome();
         }
         if (message.comparison() != null) {
-            dissemination.onComparison(place, message.comparison(), message.members());
+            dissemination.onComparison(sender, message.comparison(), members);
         }
         onAlive(from);
     }
 
-    /** The record of its sender: counts, unless a living process has the name or the ID. */
+    /** Returns whether a received record is well formed and belongs to this datacenter. */
+    private boolean isUsable(MemberRecord record) {
+        return record.isWellFormed(clock.wall())
+                && record.datacenter().equals(node.record().datacenter());
+    }
+
+    /** Responds to a join request, or reports the response to one. */
+    private void onEnvelope(MemberRecord sender, GossipMessage.Envelope envelope) {
+        if (envelope.joinAddress().isEmpty()) {
+            return;
+        }
+        if (envelope.to().isEmpty()) {
+            dissemination.respondToJoin(sender, envelope.joinAddress());
+        } else {
+            node.act(new Output.JoinResponse(envelope.joinAddress(), sender));
+        }
+        if (!isUsable(sender)) {
+            node.act(new Output.WrongDatacenter(sender));
+        }
+    }
+
+    /**
+     * Handles the sender's own record, which is stored unless a live process has its name or ID.
+     */
     private void onOwnRecord(MemberRecord record, long upMillis, boolean asks) {
         if (record.clashesWith(node.record())) {
             onNameConflict(record, upMillis);
@@ -343,23 +436,47 @@ class MembershipProtocol {
             if (!record.replaces(holder)) {
                 // At another address the newcomer asks the holder itself. At the same one this is a
                 // late message of a dead process; if it is alive after all, it refutes this.
-                dissemination.tell(record.at(), GossipMessage.of(null, 0, List.of(holder)));
+                dissemination.tell(record, GossipMessage.of(null, 0, List.of(holder)));
                 if (!record.sharesAddress(holder)) {
                     detector.dispute(holder);
                 }
                 return;
             }
         }
-        apply(record, record.process(), true);
+        if (record.state() != State.STARTING) {
+            onOwnUpdate(record);
+        }
         if (asks && greets(record.process())) {
-            dissemination.compare(record.at(), 1, table.all());
+            dissemination.compare(record, 1, table.all());
         }
     }
 
-    /** Whether a newcomer gets the whole table: it may ask again while the answer is on its way. */
+    private void onOwnUpdate(MemberRecord record) {
+        boolean isNewProcess = table.ofProcess(record.process()).isEmpty();
+        onUpdate(record, record.process());
+        MemberRecord stored = table.find(record.name()).orElse(record);
+        if (isNewProcess && isServer() && stored.equals(record)) {
+            node.act(new Output.Ping(Objects.requireNonNull(record.at()), false));
+        } else if (isContradiction(stored, record)) {
+            dissemination.tell(record, GossipMessage.of(null, 0, List.of(stored)));
+        }
+    }
+
+    /**
+     * Returns whether the record that is stored for the sender's process differs from the sender's
+     * own record and is not older. The sender must see it in order to refute it.
+     */
+    private static boolean isContradiction(MemberRecord stored, MemberRecord sent) {
+        return stored.lives()
+                && stored.process().equals(sent.process())
+                && !stored.equals(sent)
+                && !MemberTable.supersedes(sent, stored);
+    }
+
+    /** Returns whether a node gets the whole table. It may ask again before the table arrives. */
     private boolean greets(UUID newcomer) {
         greeted.values().removeIf(when -> clock.now() - when > GREETING_INTERVAL);
-        return greeted.putIfAbsent(newcomer, clock.now()) == null;
+        return greeted.size() < MAX_GREETED && greeted.putIfAbsent(newcomer, clock.now()) == null;
     }
 
     // Suspect, refute, confirm
@@ -405,7 +522,15 @@ class MembershipProtocol {
             return;
         }
         MemberRecord known = table.ofProcess(update.process()).orElse(null);
-        if (update.lives() || known == null || !known.lives()) {
+        if (known != null && !known.name().equals(update.name())) {
+            return; // A process never changes its name.
+        }
+        MemberRecord displaced = table.displacedBy(update).orElse(null);
+        if (displaced != null) {
+            if (displacements.hold(update, displaced)) {
+                dissemination.tell(displaced, List.of(update));
+            }
+        } else if (update.lives() || known == null || !known.lives()) {
             apply(update, from, true);
         } else if (isServer() || detector.watches(update.process())) {
             suspect(known, update);
@@ -439,7 +564,7 @@ class MembershipProtocol {
     }
 
     private void askToRefute(MemberRecord failure) {
-        dissemination.tell(failure.at(), List.of(failure));
+        dissemination.tell(failure, List.of(failure));
     }
 
     /** Others called this node failed, and did not tell it who has refuted that since. */
@@ -490,7 +615,12 @@ class MembershipProtocol {
             }
         } else {
             // The sender may not know yet that the other is dead, so the other is asked itself.
-            dissemination.greet(update.at());
+            dissemination.greet(update);
+            if (!node.isStarting()
+                    && !update.process().equals(olderRival)
+                    && node.refutes(update)) {
+                announce();
+            }
             nameConflict.doubted(time());
             claimSoon(update);
         }
@@ -505,12 +635,13 @@ class MembershipProtocol {
             return;
         }
         if (upMillis < clock.upMillis()) {
-            dissemination.tell(record.at(), List.of());
+            dissemination.tell(record, List.of());
             if (node.refutes(record)) {
                 announce();
             }
             return;
         }
+        olderRival = record.process();
         if (nameConflict.claimed(time())) {
             node.act(new Output.GiveUp(record.refusal()));
         } else if (nameConflict.isAccepted()) {
@@ -534,7 +665,7 @@ class MembershipProtocol {
     private void claimName() {
         nextClaim = Peer.NEVER;
         if (rival != null) {
-            dissemination.greet(rival.at());
+            dissemination.greet(rival);
         }
     }
 }

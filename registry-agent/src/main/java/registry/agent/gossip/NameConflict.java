@@ -25,8 +25,10 @@ final class NameConflict {
 
     /** Lasts as long as it is repeated within {@link #QUIET}. */
     private static final class Dispute {
+        static final long NEVER = Long.MIN_VALUE / 2;
+
         private long since;
-        private long last = Long.MIN_VALUE / 2; // never
+        private long last = NEVER;
 
         void add(long now) {
             if (!isOpen(now)) {
@@ -74,8 +76,13 @@ final class NameConflict {
         welcomed = true;
     }
 
+    /** Ends the doubt, because no process listens at the address of the reported holder. */
+    synchronized void rivalIsDown() {
+        doubts.last = Dispute.NEVER;
+    }
+
     /**
-     * A process at another address, which has run longer, has claimed the name or ID itself.
+     * * A process at another address, which has run longer, has claimed the name or ID itself.
      *
      * @return whether this node has to give up
      */

@@ -28,6 +28,15 @@ sealed interface Output {
     /** An event, an order for the keyring or what has become of one has arrived. */
     record Deliver(GossipMessage message) implements ForAgent {}
 
+    /** A node responded at a join address. The node may belong to another datacenter. */
+    record JoinResponse(String joinAddress, MemberRecord responder) implements ForAgent {}
+
+    /** A node of another datacenter tried to join this node, or responded at a join address. */
+    record WrongDatacenter(MemberRecord member) implements ForAgent {}
+
+    /** A server has received this node's first announcement, or no server is known. */
+    record Announced() implements ForAgent {}
+
     /** All neighbours know that this node leaves. */
     record Left() implements ForAgent {}
 

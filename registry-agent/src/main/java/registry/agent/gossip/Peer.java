@@ -8,6 +8,7 @@ final class Peer {
     static final long NEVER = Long.MAX_VALUE;
 
     final UUID id;
+    final String nodeId;
     final String name;
     final InetSocketAddress at;
 
@@ -44,6 +45,7 @@ final class Peer {
 
     Peer(MemberRecord record, InetSocketAddress at, long now) {
         this.id = record.process();
+        this.nodeId = record.id();
         this.name = record.name();
         this.at = at;
         aliveAt = now;

@@ -9,10 +9,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
-import java.util.TreeSet;
+import java.util.TreeMap;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -37,7 +40,11 @@ final class RetryJoin {
     private final @Nullable Path file;
     private final Predicate<InetSocketAddress> isSelf;
     private final long incarnation;
-    private volatile Set<String> remembered;
+
+    /** The node IDs of the last known members, by their addresses. */
+    private volatile Map<String, String> remembered;
+
+    private final Object fileLock = new Object();
 
     /** Finds the addresses of a host. */
     interface Resolver {
@@ -45,7 +52,7 @@ final class RetryJoin {
     }
 
     /** What the file holds. */
-    record Memory(long incarnation, List<String> members) {}
+    record Memory(long incarnation, Map<String, String> members) {}
 
     /**
      * @param resolver {@link InetAddress#getAllByName} except in tests
@@ -66,30 +73,25 @@ final class RetryJoin {
         this.file = file;
         this.isSelf = isSelf;
         Memory memory = read(file);
-        remembered = new TreeSet<>(memory.members());
+        remembered = memory.members();
         incarnation = Math.max(System.currentTimeMillis(), memory.incarnation() + 1);
     }
 
     private static Memory read(@Nullable Path file) {
         if (file == null || !Files.exists(file)) {
-            return new Memory(0, List.of());
+            return new Memory(0, Map.of());
         }
         try {
             return Json.read(Files.readAllBytes(file), Memory.class);
         } catch (IOException | UncheckedIOException e) {
             LOG.warn("last members not readable: file={} error={}", file, DurableFiles.reason(e));
-            return new Memory(0, List.of());
+            return new Memory(0, Map.of());
         }
     }
 
     /** Greater than that of any process before on the same data directory. */
     long incarnation() {
         return incarnation;
-    }
-
-    /** Makes the incarnation durable; to be called before others learn it. */
-    void keepIncarnation() {
-        write(incarnation, remembered);
     }
 
     synchronized void add(String name) {
@@ -101,7 +103,7 @@ final class RetryJoin {
      * stand for more addresses later.
      */
     boolean hasOthers() {
-        return !names().stream().allMatch(this::isOwnAddress);
+        return !remembered.isEmpty() || !names().stream().allMatch(this::isOwnAddress);
     }
 
     private boolean isOwnAddress(String name) {
@@ -113,13 +115,27 @@ final class RetryJoin {
         }
     }
 
-    private synchronized Set<String> names() {
-        Set<String> all = new LinkedHashSet<>(names);
-        all.addAll(remembered);
-        return all;
+    private synchronized List<String> names() {
+        return List.copyOf(names);
     }
 
-    /** All addresses to ask; names that can't be resolved now are left out. May block. */
+    /** Returns the join addresses and the remembered members. May block. */
+    List<Seed> seeds() {
+        Map<InetSocketAddress, Seed> seeds = new LinkedHashMap<>();
+        addresses().forEach(address -> seeds.put(address, Seed.joinAddress(address)));
+        remembered.forEach((text, nodeId) -> {
+            try {
+                resolve(text).stream()
+                        .filter(isSelf.negate())
+                        .forEach(address -> seeds.putIfAbsent(address, new Seed(address, nodeId)));
+            } catch (UnknownHostException e) {
+                LOG.warn("ignoring invalid remembered address: file={} address={}", file, text);
+            }
+        });
+        return List.copyOf(seeds.values());
+    }
+
+    /** Returns the join addresses, without names that cannot be resolved now. May block. */
     Set<InetSocketAddress> addresses() {
         Set<InetSocketAddress> resolved = new LinkedHashSet<>();
         for (String name : names()) {
@@ -136,26 +152,33 @@ final class RetryJoin {
         return resolved;
     }
 
-    /** Keeps the addresses of the present members, in case all restart. */
-    void remember(Collection<InetSocketAddress> members) {
-        Set<String> next = new TreeSet<>();
-        for (InetSocketAddress member : members) {
-            if (!isSelf.test(member)) {
-                next.add(IpText.withPort(IpText.shortest(member.getAddress()), member.getPort()));
+    /**
+     * Replaces the remembered members, which let a cluster find itself again after all its agents
+     * have restarted. Does not block.
+     *
+     * @return whether the members have changed, so that {@link #write} has to be called
+     */
+    boolean remember(Collection<MemberRecord> members) {
+        Map<String, String> next = new TreeMap<>();
+        for (MemberRecord member : members) {
+            if (!isSelf.test(Objects.requireNonNull(member.at()))) {
+                next.put(IpText.withPort(member.address(), member.port()), member.id());
             }
         }
-        if (!next.equals(remembered)) {
-            remembered = next;
-            write(incarnation, next);
-        }
+        boolean hasChanged = !next.equals(remembered);
+        remembered = next;
+        return hasChanged;
     }
 
-    private void write(long last, Set<String> members) {
+    /** Writes the incarnation and the remembered members to disk. Blocks. */
+    void write() {
         if (file == null) {
             return;
         }
         try {
-            DurableFiles.replace(file, Json.write(new Memory(last, List.copyOf(members))));
+            synchronized (fileLock) {
+                DurableFiles.replace(file, Json.write(new Memory(incarnation, remembered)));
+            }
         } catch (IOException e) {
             LOG.warn("members not remembered: file={} error={}", file, DurableFiles.reason(e));
         }

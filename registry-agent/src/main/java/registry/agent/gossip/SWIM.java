@@ -1,14 +1,15 @@
 package registry.agent.gossip;
 
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.SECONDS;
 
-import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import org.jgroups.Address;
@@ -27,6 +28,13 @@ import registry.api.os.ListenException;
  * what arrives, one by one, and ticks in time.
  */
 final class SWIM extends Protocol {
+    /** The maximum size of the received messages that wait for the protocol's thread. */
+    private static final int MAX_QUEUED_BYTES = 2 * GossipTcp.MAX_BYTES;
+
+    /** The approximate memory that a queued input needs in addition to its content. */
+    private static final int INPUT_OVERHEAD_BYTES = 256;
+
+    private final Semaphore queueSpace = new Semaphore(MAX_QUEUED_BYTES, true);
     private final GossipConfig config;
     private final MembershipProtocol membership;
     private final Consumer<Output.ForAgent> agent;
@@ -36,8 +44,9 @@ final class SWIM extends Protocol {
 
     /**
      * @param arrived by {@link #now}
+     * @param bytes the queue space to release after the input has been processed
      */
-    private record Task(long arrived, Input input) {}
+    private record Task(long arrived, Input input, int bytes) {}
 
     /**
      * @param agent takes the outputs that are not for the network; must not block
@@ -68,7 +77,7 @@ final class SWIM extends Protocol {
      */
     @Override
     public void start() throws ListenException {
-        datagrams = new GossipUdp(config, this::accept);
+        datagrams = new GossipUdp(config, this::acceptDatagram);
         step(now(), new Input.Tick(System.currentTimeMillis()));
         Thread started = Thread.ofPlatform().daemon().name("gossip").unstarted(this::run);
         thread = started;
@@ -98,6 +107,7 @@ final class SWIM extends Protocol {
             Task task = tasks.poll();
             while (task != null) {
                 step(Math.max(membership.time(), task.arrived()), task.input());
+                queueSpace.release(task.bytes());
                 task = task.arrived() < began ? tasks.poll() : null;
             }
             if (now() >= membership.wakeAt()) {
@@ -116,7 +126,7 @@ final class SWIM extends Protocol {
                 }
             }
         } catch (RuntimeException e) {
-            log.error("gossip input failed: input=" + input, e);
+            log.error("gossip input failed: type=" + input.getClass().getSimpleName(), e);
         }
     }
 
@@ -124,33 +134,59 @@ final class SWIM extends Protocol {
 
     /** Queues an input; before {@link #start}, too. Heartbeats can wait for the next tick. */
     void accept(Input input) {
-        tasks.add(new Task(now(), input));
+        enqueue(input, 0);
+    }
+
+    /** Queues a datagram, or drops it if the queue is full. */
+    private void acceptDatagram(Input input) {
+        if (queueSpace.tryAcquire(INPUT_OVERHEAD_BYTES)) {
+            enqueue(input, INPUT_OVERHEAD_BYTES);
+        }
+    }
+
+    private void enqueue(Input input, int bytes) {
+        tasks.add(new Task(now(), input, bytes));
         if (!(input instanceof Input.Packet(Datagram datagram, var from))
                 || datagram.kind() != Datagram.Kind.HEARTBEAT) {
             LockSupport.unpark(thread);
         }
     }
 
+    /** Queues a message. While the queue is full, this blocks the connection that sent it. */
     @Override
     public @Nullable Object up(Message message) {
-        UUID from = process(message.getSrc());
-        if (message.getLength() == 1) {
-            accept(new Input.Ping(from, message.getArray()[message.getOffset()] != 0));
+        int bytes = message.getLength() + INPUT_OVERHEAD_BYTES;
+        try {
+            while (!queueSpace.tryAcquire(bytes, 1, SECONDS)) {
+                if (thread == null) {
+                    return null;
+                }
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
             return null;
         }
+        UUID from = process(message.getSrc());
         try {
-            accept(
-                    new Input.Message(
-                            from,
-                            Json.read(
-                                    message.getArray(),
-                                    message.getOffset(),
-                                    message.getLength(),
-                                    GossipMessage.class)));
-        } catch (UncheckedIOException e) {
+            enqueue(decode(from, message), bytes);
+        } catch (RuntimeException e) {
+            queueSpace.release(bytes);
             log.warn("unreadable gossip message: from=%s bytes=%d", from, message.getLength());
         }
         return null;
+    }
+
+    private static Input decode(UUID from, Message message) {
+        byte[] bytes = message.getArray();
+        return message.getLength() == 1
+                ? new Input.Ping(from, bytes[message.getOffset()] != 0)
+                : new Input.Message(
+                        from,
+                        Json.read(
+                                bytes,
+                                message.getOffset(),
+                                message.getLength(),
+                                GossipMessage.class));
     }
 
     @Override

@@ -114,6 +114,11 @@ public final class LocalState implements AutoCloseable {
     /** {@link #load Loads}, then keeps the catalogue equal to what is here. Called once. */
     public void start(Definitions files) {
         load(files);
+        startSync();
+    }
+
+    /** Starts anti-entropy and the deregistration of critical services. Called once. */
+    public void startSync() {
         reapLater();
         catalogSync.start(localChecks::restoreFailures);
     }

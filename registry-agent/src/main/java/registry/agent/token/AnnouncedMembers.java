@@ -2,6 +2,7 @@ package registry.agent.token;
 
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import registry.server.leader.Members;
@@ -22,6 +23,11 @@ public final class AnnouncedMembers implements Members {
     @Override
     public List<Peer> all() {
         return members.all();
+    }
+
+    @Override
+    public Set<String> joinTargets() {
+        return members.joinTargets();
     }
 
     @Override

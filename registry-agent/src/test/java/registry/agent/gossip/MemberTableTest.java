@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.TreeMap;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
+import registry.api.json.Json;
 import registry.server.leader.Members.State;
 
 class MemberTableTest {
@@ -56,6 +57,35 @@ class MemberTableTest {
         MemberRecord record = record(1, State.ALIVE, 5);
         record.facts().put("a", "x".repeat(MemberTable.MAX_RECORD_BYTES));
         assertThat(table.merge(record, 10)).isFalse();
+    }
+
+    @Test
+    void tableStaysWithinOneMessageAndEvictsOnlyDepartedMembers() {
+        var large = new MemberTable(1_000_000, 1_000_000);
+        MemberRecord live = TestRecords.member("live", "10.0.0.1", 8301);
+        large.merge(live, 0);
+        for (int i = 0; i < 400; i++) {
+            large.merge(padded("left-" + i).in(State.LEFT, i), 0);
+        }
+        assertThat(large.find("left-0")).isEmpty();
+        assertThat(large.find("left-399")).isPresent();
+
+        for (int i = 0; i < 400; i++) {
+            large.merge(padded("invented-" + i), 0);
+        }
+        assertThat(large.find("left-399")).isEmpty();
+        assertThat(large.find("invented-399")).isEmpty();
+        assertThat(large.merge(live.in(State.FAILED, 1).ended(), 1))
+                .as("a failure is recorded in a full table")
+                .isTrue();
+        assertThat(Json.write(GossipMessage.of(live, 0, large.all())).length)
+                .isLessThan(GossipTcp.MAX_BYTES);
+    }
+
+    private static MemberRecord padded(String name) {
+        MemberRecord record = TestRecords.member(name, "10.0.0.2", 8301);
+        record.facts().put("padding", "x".repeat(15_000));
+        return record;
     }
 
     @Test

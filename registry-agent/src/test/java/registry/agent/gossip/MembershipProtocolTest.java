@@ -6,7 +6,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -20,20 +19,7 @@ import registry.server.leader.Members.State;
 /** Single steps; whole clusters are in {@link SimulationTest}. */
 class MembershipProtocolTest {
     private static MemberRecord member(String name, int port) {
-        return new MemberRecord(
-                "id-" + name,
-                name,
-                "127.0.0.1",
-                port,
-                true,
-                8300,
-                new TreeMap<>(),
-                new TreeMap<>(),
-                UUID.nameUUIDFromBytes(name.getBytes()),
-                1,
-                0,
-                State.ALIVE,
-                0);
+        return TestRecords.member(name, "127.0.0.1", port);
     }
 
     private static MembershipProtocol protocol(MemberRecord self) {

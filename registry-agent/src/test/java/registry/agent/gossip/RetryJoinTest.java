@@ -73,17 +73,24 @@ class RetryJoinTest {
         names.put("10.0.0.2", List.of("10.0.0.2"));
         RetryJoin first = seeds();
         assertThat(first.hasOthers()).isFalse();
-        first.remember(List.of(SELF, at("10.0.0.2", 8301)));
+        first.remember(
+                List.of(
+                        TestRecords.member("n1", "10.0.0.1", 8301),
+                        TestRecords.member("n2", "10.0.0.2", 8301)));
+        first.write();
         RetryJoin second = seeds();
         assertThat(second.hasOthers()).isTrue();
-        assertThat(second.addresses()).containsExactly(at("10.0.0.2", 8301));
+        assertThat(second.seeds()).containsExactly(new Seed(at("10.0.0.2", 8301), "id-n2"));
+        assertThat(seeds("10.0.0.2").seeds())
+                .as("a join address accepts any node")
+                .containsExactly(Seed.joinAddress(at("10.0.0.2", 8301)));
         assertThat(second.incarnation()).isGreaterThan(first.incarnation());
         // The clock went back: the file knows better.
         Files.writeString(
-                folder.resolve("m.json"), "{\"Incarnation\": 99999999999999, \"Members\": []}");
+                folder.resolve("m.json"), "{\"Incarnation\": 99999999999999, \"Members\": {}}");
         RetryJoin third = seeds();
         assertThat(third.incarnation()).isEqualTo(100_000_000_000_000L);
-        third.keepIncarnation();
+        third.write();
         assertThat(seeds().incarnation()).isEqualTo(100_000_000_000_001L);
     }
 

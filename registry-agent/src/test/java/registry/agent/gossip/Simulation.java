@@ -165,7 +165,7 @@ final class Simulation {
                             id,
                             now,
                             0,
-                            State.ALIVE,
+                            State.STARTING,
                             now);
             var own = new Random(random.nextLong());
             protocol =
@@ -314,17 +314,21 @@ final class Simulation {
                 });
     }
 
+    private void contactSeeds(Process process) {
+        Set<Seed> seeds = new LinkedHashSet<>();
+        for (Machine other : machines.values()) {
+            if (other != process.machine && seeds.size() < SEEDS) {
+                seeds.add(Seed.joinAddress(other.at));
+            }
+        }
+        process.take(new Input.Seeds(seeds));
+    }
+
     private void lookForOthers(Process process) {
         if (!process.isAlive()) {
             return;
         }
-        Set<InetSocketAddress> seeds = new LinkedHashSet<>();
-        for (Machine other : machines.values()) {
-            if (other != process.machine && seeds.size() < SEEDS) {
-                seeds.add(other.at);
-            }
-        }
-        process.take(new Input.Seeds(seeds));
+        contactSeeds(process);
         in(
                 now - process.joined < FIRST_RETRIES ? FIRST_RETRY : RETRY,
                 () -> lookForOthers(process));
@@ -485,7 +489,10 @@ final class Simulation {
             }
             case Output.Disconnect dead -> {}
             case Output.Deliver delivered -> {}
-            case Output.Left left -> {}
+            case Output.Left _,
+                    Output.Announced _,
+                    Output.JoinResponse _,
+                    Output.WrongDatacenter _ -> {}
             case Output.Changed changed -> judge(process);
             case Output.GiveUp why -> {
                 note(process.machine + " gives up: " + why.reason());
@@ -571,6 +578,9 @@ final class Simulation {
     private void awaitAcceptance(Process process) {
         if (process.isAlive() && !process.check.passes(now, true, process.joined)) {
             in(50, () -> awaitAcceptance(process));
+        } else if (process.isAlive()) {
+            process.take(new Input.Started());
+            contactSeeds(process);
         }
     }
 

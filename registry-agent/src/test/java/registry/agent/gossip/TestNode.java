@@ -62,8 +62,13 @@ record TestNode(
     }
 
     static JGroupsMembership start(TestNode node) throws IOException {
-        JGroupsMembership membership = prepare(node);
+        return start(config(node));
+    }
+
+    static JGroupsMembership start(GossipConfig config) throws IOException {
+        var membership = new JGroupsMembership(config);
         membership.open();
+        membership.announce();
         return membership;
     }
 
@@ -72,15 +77,19 @@ record TestNode(
     }
 
     static GossipConfig config(TestNode node) {
+        return config(node, "dc1", LOOPBACK);
+    }
+
+    static GossipConfig config(TestNode node, String datacenter, InetAddress bindAddress) {
         return new GossipConfig(
                 node.id,
                 node.name,
                 true,
-                LOOPBACK,
+                bindAddress,
                 LOOPBACK,
                 node.port,
                 8300,
-                new TreeMap<>(Map.of("role", "consul")),
+                new TreeMap<>(Map.of("role", "consul", "dc", datacenter)),
                 new AgentConfig.Gossip(
                         List.of(),
                         node.seeds,

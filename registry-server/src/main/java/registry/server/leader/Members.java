@@ -1,6 +1,7 @@
 package registry.server.leader;
 
 import java.util.List;
+import java.util.Set;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 
@@ -45,6 +46,8 @@ public interface Members {
             SortedMap<String, String> facts) {}
 
     enum State {
+        /** The local agent before its startup has completed. Other members never see this state. */
+        STARTING,
         ALIVE,
         LEAVING,
         LEFT,
@@ -55,6 +58,14 @@ public interface Members {
 
     default @Nullable Peer member(String id) {
         return all().stream().filter(peer -> peer.id().equals(id)).findFirst().orElse(null);
+    }
+
+    /**
+     * Returns the IDs of the nodes at this agent's join addresses, which are configured or were
+     * given to {@code registry join}.
+     */
+    default Set<String> joinTargets() {
+        return Set.of();
     }
 
     /** Whether this node has only just started, and does not know the others yet. */

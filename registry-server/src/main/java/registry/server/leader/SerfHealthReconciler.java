@@ -153,7 +153,7 @@ public final class SerfHealthReconciler {
             case ALIVE -> alive(member);
             case FAILED -> failed(member.name());
             case LEFT -> deregister(member.name(), "left");
-            case LEAVING -> {}
+            case STARTING, LEAVING -> {}
         }
     }
 

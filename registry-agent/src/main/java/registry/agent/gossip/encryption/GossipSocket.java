@@ -35,7 +35,7 @@ final class GossipSocket extends Socket {
     private static final int BUFFER = 8 << 10;
 
     /** Bytes that may wait to be sent; then the peer is given up. */
-    private static final int MAX_QUEUED = 4 << 20;
+    private static final int MAX_QUEUED = 8 << 20;
 
     private static final byte[] END = {};
 

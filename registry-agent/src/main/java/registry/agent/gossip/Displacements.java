@@ -1,0 +1,58 @@
+package registry.agent.gossip;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+
+/**
+ * Records that would replace or redefine a live member, for example with another address.
+ *
+ * <p>Any member can send such a record, so it does not take effect immediately:
+ *
+ * <ol>
+ *   <li>The record is held back, and the protocol sends it to the member that it would displace.
+ *   <li>If that member is running, it announces a newer record, and the held record is discarded.
+ *   <li>Otherwise the held record is applied after a timeout, or as soon as the member has failed.
+ * </ol>
+ *
+ * <p>At most one record is held for each live member.
+ */
+final class Displacements {
+    static final long REFUTATION_TIMEOUT_MILLIS = 2_000;
+
+    private record Held(MemberRecord update, MemberRecord holder, long deadline) {}
+
+    private final LocalNode node;
+    private final Map<UUID, Held> byHolder = new LinkedHashMap<>();
+
+    Displacements(LocalNode node) {
+        this.node = node;
+    }
+
+    /** Holds a record back. Returns false if another record is already held for this member. */
+    boolean hold(MemberRecord update, MemberRecord holder) {
+        long deadline = node.clock.now() + REFUTATION_TIMEOUT_MILLIS;
+        return byHolder.putIfAbsent(holder.process(), new Held(update, holder, deadline)) == null;
+    }
+
+    /** Removes and returns the records that were not refuted and may now be applied. */
+    List<MemberRecord> takeUnrefuted() {
+        List<MemberRecord> unrefuted = new ArrayList<>();
+        byHolder.values()
+                .removeIf(held -> {
+                    MemberRecord current =
+                            node.table
+                                    .ofProcess(held.holder.process())
+                                    .filter(MemberRecord::lives)
+                                    .orElse(null);
+                    if (current != null && current.incarnation() > held.update.incarnation()) {
+                        return true;
+                    }
+                    return (current == null || node.clock.now() >= held.deadline)
+                            && unrefuted.add(held.update);
+                });
+        return unrefuted;
+    }
+}

@@ -1,0 +1,25 @@
+package registry.agent.gossip;
+
+import java.net.InetSocketAddress;
+import registry.api.net.IpText;
+
+/**
+ * An address at which a member may be found.
+ *
+ * @param nodeId the node that was last seen at a remembered address, and the only node that may
+ *     respond there. Empty for a join address, where any member of the datacenter may respond.
+ */
+record Seed(InetSocketAddress address, String nodeId) {
+    static Seed joinAddress(InetSocketAddress address) {
+        return new Seed(address, "");
+    }
+
+    /** Returns the address as {@code ip:port}. */
+    String addressText() {
+        return IpText.withPort(IpText.shortest(address.getAddress()), address.getPort());
+    }
+
+    boolean isJoinAddress() {
+        return nodeId.isEmpty();
+    }
+}
