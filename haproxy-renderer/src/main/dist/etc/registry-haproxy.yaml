@@ -18,7 +18,7 @@ haproxy:
   master_socket: /run/haproxy-master.sock
   # binary: haproxy
   # max_connections: 4096
-  # timeout: {connect: 500ms, client: 50s, server: 50s}
+  # timeout: {connect: 2s, client: 50s, server: 50s}
   # stats_page: http://lb1:8404/stats   # HAProxy's own page, for a link
   # template: haproxy/haproxy.tmpl   # your own haproxy.cfg with a line for the servers of each service, see docs/haproxy.md
   # files: [haproxy/haproxy.cfg, haproxy/conf.d]   # all that HAProxy is started with (-f), if that is not config alone
@@ -71,7 +71,8 @@ services:
     # single_writer: false        # true: all traffic goes to one instance, the same in every HAProxy
     # drain: 30s                  # how long connections to an instance that leaves may last
     # on_empty: keep              # all critical: keep the last ones, drop them, or {after: 30s}
-    # check: {path: /health, expect: 200-399, interval: 500ms, fast_interval: 200ms, fall: 2, rise: 1}
+    # Without a path, HAProxy only checks that it can connect, which a frozen process passes.
+    # check: {path: /health, expect: 200-399, interval: 500ms, fast_interval: 100ms, timeout: 2s, fall: 5, rise: 2}
     # server_options: maxconn 100
     # frontend: ["option forwardfor"]
     # backend: ["http-reuse safe"]

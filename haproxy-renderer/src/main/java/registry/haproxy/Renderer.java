@@ -1,5 +1,6 @@
 package registry.haproxy;
 
+import registry.haproxy.engine.RemovedServices;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -42,6 +43,7 @@ final class Renderer implements AutoCloseable {
     private final Engine engine;
     private final CatalogWatches catalogWatches;
     private final PublishedServices published;
+    private final RemovedServices removed;
     private final @Nullable HaproxyProcess process;
     private final @Nullable StatusServer statusServer;
     private final Notifier notifier = Notifier.ofThisProcess(warning -> LOG.warn("{}", warning));
@@ -76,7 +78,9 @@ final class Renderer implements AutoCloseable {
         engine = new Engine(config, desired, worker, reloader, process, board, notifier);
         catalogWatches = new CatalogWatches(desired, engine::wake);
         publisher = new ReportPublisher(data, catalogWatches::clients, board::latest);
-        published = new PublishedServices(config, desired, catalogWatches::clients, this::serve);
+        removed = new RemovedServices(config, desired, Master.of(masterSocket), this::serve);
+        published =
+                new PublishedServices(config, desired, catalogWatches::clients, removed::replace);
         published.replace(config);
     }
 
@@ -109,6 +113,7 @@ final class Renderer implements AutoCloseable {
 
     void start() {
         threads.add(Thread.ofVirtual().name("published").start(published));
+        threads.add(Thread.ofVirtual().name("removed").start(removed));
         threads.add(Thread.ofVirtual().name("reports").start(publisher));
         threads.add(Thread.ofPlatform().name("engine").start(this::follow));
     }
@@ -172,6 +177,11 @@ final class Renderer implements AutoCloseable {
     void abandon() throws IOException {
         notifier.stopping();
         threads.forEach(Renderer::end);
+        try {
+            engine.finishWrites();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
         publisher.withdraw(!failed);
         if (statusServer != null) {
             statusServer.close();

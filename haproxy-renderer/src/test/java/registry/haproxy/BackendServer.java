@@ -25,6 +25,10 @@ final class BackendServer implements AutoCloseable {
     private final Set<Socket> open = ConcurrentHashMap.newKeySet();
     private final CountDownLatch released = new CountDownLatch(1);
     private final AtomicInteger requests = new AtomicInteger();
+    private final AtomicInteger checks = new AtomicInteger();
+    private volatile boolean stallsChecks;
+    private volatile boolean failsChecks;
+    private volatile String lastRequest = "";
 
     BackendServer(String name) throws IOException {
         this(name, 0);
@@ -46,6 +50,26 @@ final class BackendServer implements AutoCloseable {
     /** Requests but for HAProxy's checks. */
     int requests() {
         return requests.get();
+    }
+
+    /** Returns the number of requests for {@code /health}. */
+    int checks() {
+        return checks.get();
+    }
+
+    /** Returns the header of the last request that was not a check. */
+    String lastRequest() {
+        return lastRequest;
+    }
+
+    /** Holds requests for {@code /health} until {@link #release} is called. */
+    void stallChecks() {
+        stallsChecks = true;
+    }
+
+    /** Responds to {@code /health} with 503, as a database replica does. */
+    void failChecks() {
+        failsChecks = true;
     }
 
     private void accept() {
@@ -74,15 +98,18 @@ final class BackendServer implements AutoCloseable {
                     head.append((char) c);
                 }
                 String text = head.toString().toLowerCase(Locale.ROOT);
-                if (!text.startsWith("get /health")) {
-                    requests.incrementAndGet();
+                boolean isCheck = text.startsWith("get /health");
+                if (!isCheck) {
+                    lastRequest = head.toString();
                 }
-                if (text.startsWith("get /slow")) {
+                (isCheck ? checks : requests).incrementAndGet();
+                if (text.startsWith("get /slow") || isCheck && stallsChecks) {
                     released.await();
                 }
                 boolean close = text.contains("connection: close");
                 String reply =
-                        "HTTP/1.1 200 OK\r\nContent-Length: "
+                        (isCheck && failsChecks ? "HTTP/1.1 503 Replica" : "HTTP/1.1 200 OK")
+                                + "\r\nContent-Length: "
                                 + name.length()
                                 + (close ? "\r\nConnection: close" : "")
                                 + "\r\n\r\n"

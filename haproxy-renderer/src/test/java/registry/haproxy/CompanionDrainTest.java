@@ -10,7 +10,6 @@ import java.lang.module.ModuleDescriptor.Version;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -18,9 +17,6 @@ import org.junit.jupiter.api.Test;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.Master;
-import registry.haproxy.runtime.RuntimeApi;
-import registry.haproxy.runtime.Slot;
-import registry.haproxy.runtime.UnixRuntimeApi;
 
 /** Instances come and go, one by one and all at once. */
 final class CompanionDrainTest extends CompanionSite {
@@ -55,21 +51,11 @@ final class CompanionDrainTest extends CompanionSite {
                         assertThat(file())
                                 .contains(":20001 id 1 weight 10", ":20002 id 2 weight 2"));
         registry.putRaw("web", "w1", entry.formatted(1, "_service_maintenance:w1", "critical"));
-        await().atMost(5, SECONDS).until(() -> slot(20001).isDraining());
+        await().atMost(5, SECONDS).until(() -> server(20001).isDraining());
         registry.putRaw("web", "w2", entry.formatted(2, "c", "critical"));
         awaitServing(20001);
         registry.putRaw("web", "w1", entry.formatted(1, "c", "passing"));
-        await().atMost(5, SECONDS).until(() -> !slot(20001).isDraining());
-    }
-
-    private Slot slot(int port) throws IOException {
-        try (RuntimeApi.Session session =
-                new UnixRuntimeApi(folder.resolve("ha.sock"), Duration.ofSeconds(2)).connect()) {
-            return Slot.parse(session.send("show servers state web")).get("web").stream()
-                    .filter(slot -> slot.endpoint().port() == port)
-                    .findFirst()
-                    .orElseThrow();
-        }
+        await().atMost(5, SECONDS).until(() -> !server(20001).isDraining());
     }
 
     /** The slot of an instance that is gone belongs to its connections until they end. */
@@ -83,10 +69,10 @@ final class CompanionDrainTest extends CompanionSite {
             await().atMost(5, SECONDS).until(() -> slow.requests() == 1);
             registry.remove("web", "w1");
             awaitServing();
-            await().atMost(10, SECONDS).until(() -> slot(slow.port()).sinceChange() >= 4);
+            await().atMost(10, SECONDS).until(() -> server(slow.port()).sinceChange() >= 4);
             slow.release();
             assertThat(answer.get(5, SECONDS)).startsWith("HTTP/1.1 200").endsWith("slow");
-            await().atMost(5, SECONDS).until(() -> slot(1).isUnused());
+            await().atMost(5, SECONDS).until(() -> server(1).isUnused());
         }
     }
 
@@ -190,7 +176,7 @@ final class CompanionDrainTest extends CompanionSite {
         awaitServing(20001);
         registry.putRaw("web", "w2", entry.formatted(2, "passing"));
         awaitServing(20001, 20002);
-        assertThat(slot(20002).weight()).isEqualTo(10);
+        assertThat(server(20002).weight()).isEqualTo(10);
         await().atMost(10, SECONDS)
                 .untilAsserted(
                         () -> assertThat(status()).contains("\"problem\": null", "\"reloads\": 1"));
@@ -205,7 +191,7 @@ final class CompanionDrainTest extends CompanionSite {
         registry.putRaw("web", "w2", entry.formatted(2, "passing"));
         await().atMost(15, SECONDS)
                 .ignoreExceptions()
-                .until(() -> slot(20002).weight() == 10 && !slot(20002).isDraining());
+                .until(() -> server(20002).weight() == 10 && !server(20002).isDraining());
     }
 
     /** It says half of the weight, and nothing new for now. */
@@ -229,14 +215,14 @@ final class CompanionDrainTest extends CompanionSite {
                                     + agent.getLocalPort()));
             await().atMost(15, SECONDS)
                     .ignoreExceptions()
-                    .until(() -> slot(20001).isDraining() && slot(20001).weight() == 50);
+                    .until(() -> server(20001).isDraining() && server(20001).weight() == 50);
             registry.put("web", "w2", "127.0.0.1", 20002);
             await().atMost(15, SECONDS)
                     .ignoreExceptions()
-                    .until(() -> slot(20002).isDraining() && slot(20002).weight() == 50);
+                    .until(() -> server(20002).isDraining() && server(20002).weight() == 50);
             assertThat(serving("web")).containsExactly(20001, 20002);
             await().atMost(5, SECONDS).until(() -> status().contains("\"inStep\": true"));
-            assertThat(slot(20001).isDraining()).isTrue();
+            assertThat(server(20001).isDraining()).isTrue();
         }
     }
 
@@ -253,10 +239,10 @@ final class CompanionDrainTest extends CompanionSite {
         start(web("drain: 2s"));
         awaitServing(20001, 20002);
         registry.putRaw("web", "w1", entry.formatted("_node_maintenance", "critical"));
-        await().atMost(2, SECONDS).until(() -> slot(20001).isDraining());
+        await().atMost(2, SECONDS).until(() -> server(20001).isDraining());
         awaitServing(20002);
         registry.putRaw("web", "w1", entry.formatted("c", "passing"));
         awaitServing(20001, 20002);
-        assertThat(slot(20001).isDraining()).isFalse();
+        assertThat(server(20001).isDraining()).isFalse();
     }
 }

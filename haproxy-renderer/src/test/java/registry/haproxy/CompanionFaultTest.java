@@ -8,7 +8,6 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
-import java.lang.module.ModuleDescriptor.Version;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -16,11 +15,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.InputReader;
 import registry.haproxy.config.RendererConfig;
-import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.Master;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.Slot;
@@ -403,29 +400,6 @@ final class CompanionFaultTest extends CompanionSite {
                         .start()
                         .waitFor()
                 == 0;
-    }
-
-    /** What a frozen server had was lost after the 50 s of {@code timeout server}. */
-    @Test
-    void whatAFrozenServerHadIsServedByAnother() throws Exception {
-        assumeTrue(
-                Version.parse("3")
-                                .compareTo(
-                                        HaproxyVersion.ofProgram(RealHaproxy.binary())
-                                                .orElseThrow())
-                        > 0,
-                "later versions end the request");
-        try (var frozen = new ServerSocket(0, 100, InetAddress.getLoopbackAddress());
-                var one = new BackendServer("one")) {
-            registry.put("web", "w1", "127.0.0.1", frozen.getLocalPort());
-            start(web(""));
-            awaitServing(frozen.getLocalPort());
-            // Optimistic at first: it is up until its checks have failed.
-            CompletableFuture<String> answer = askSlow();
-            registry.put("web", "w2", "127.0.0.1", one.port());
-            one.release();
-            assertThat(answer.get(10, SECONDS)).startsWith("HTTP/1.1 200").endsWith("one");
-        }
     }
 
     /** Accepts connections, since its kernel does, and says nothing. */

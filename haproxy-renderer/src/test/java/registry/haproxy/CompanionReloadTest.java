@@ -1,6 +1,6 @@
 package registry.haproxy;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
+import registry.haproxy.runtime.Slot;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -12,35 +12,12 @@ import java.net.Socket;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.InputReader;
 
 /** Somebody reloads HAProxy. Connections that the worker before has are served as all others. */
 final class CompanionReloadTest extends CompanionSite {
-    private void reload() throws IOException {
-        Set<Long> before = processes().workers();
-        master().reload();
-        await().atMost(15, SECONDS)
-                .until(() ->
-                        processes().workers().stream().noneMatch(before::contains) && loaded() > 0);
-    }
-
-    private static String ask(Socket client, String headers) throws IOException {
-        client.getOutputStream()
-                .write(("GET / HTTP/1.1\r\nHost: x\r\n" + headers + "\r\n").getBytes(US_ASCII));
-        var answer = new StringBuilder();
-        while (!answer.toString().matches("(?s).*\r\n\r\n(one|two|<html>).*")) {
-            int next = client.getInputStream().read();
-            if (next < 0) {
-                return answer + " and no more";
-            }
-            answer.append((char) next);
-        }
-        return answer.toString();
-    }
-
     @Test
     void idleClientsFindInstancesThatCameLater() throws Exception {
         try (var one = new BackendServer("one");
@@ -51,14 +28,14 @@ final class CompanionReloadTest extends CompanionSite {
             List<Socket> clients = new ArrayList<>();
             for (int number = 0; number < 10; number++) {
                 clients.add(new Socket(InetAddress.getLoopbackAddress(), frontend));
-                assertThat(ask(clients.getLast(), "")).endsWith("one");
+                assertThat(request(clients.getLast(), "/", "")).endsWith("one");
             }
             reload();
             registry.put("web", "w1", "127.0.0.1", two.port());
             awaitServing(two.port());
             // What has the old port now is no instance any more.
             for (Socket client : clients) {
-                assertThat(ask(client, "")).startsWith("HTTP/1.1 200").endsWith("two");
+                assertThat(request(client, "/", "")).startsWith("HTTP/1.1 200").endsWith("two");
                 client.close();
             }
         }
@@ -100,7 +77,7 @@ final class CompanionReloadTest extends CompanionSite {
             List<String> names = new ArrayList<>();
             for (int number = 0; number < 6; number++) {
                 clients.add(new Socket(InetAddress.getLoopbackAddress(), frontend));
-                String answer = ask(clients.getLast(), "");
+                String answer = request(clients.getLast(), "/", "");
                 cookies.add(answer.replaceFirst("(?is).*set-cookie: (SRV=\\w+).*", "$1"));
                 names.add(answer.substring(answer.length() - 3));
             }
@@ -108,7 +85,7 @@ final class CompanionReloadTest extends CompanionSite {
             awaitServing(one.port(), two.port());
             for (int number = 0; number < 6; number++) {
                 String cookie = "Cookie: a=1; " + cookies.get(number) + "\r\n";
-                assertThat(ask(clients.get(number), cookie))
+                assertThat(request(clients.get(number), "/", cookie))
                         .startsWith("HTTP/1.1 200")
                         .containsOnlyOnce("once")
                         .doesNotContainIgnoringCase("set-cookie")
@@ -124,14 +101,16 @@ final class CompanionReloadTest extends CompanionSite {
         try (var frozen = new ServerSocket(0, 100, InetAddress.getLoopbackAddress());
                 var one = new BackendServer("one")) {
             registry.put("web", "w1", "127.0.0.1", frozen.getLocalPort());
-            start(web(""));
+            start(web("").replace("/health", "/health, timeout: 1s, fall: 2"));
             awaitServing(frozen.getLocalPort());
             var answer = new FutureTask<>(() -> answer(frontend, "x", "/"));
             Thread.startVirtualThread(answer);
             frozen.accept();
             registry.put("web", "w2", "127.0.0.1", one.port());
-            awaitServing(frozen.getLocalPort(), one.port());
+            awaitSavedState(one.port(), Slot::isUp);
             reload();
+            awaitServer(frozen.getLocalPort(), Slot::hasTimedOut);
+            registry.putWithCheck("web", "w1", frozen.getLocalPort(), "c", "critical");
             assertThat(answer.get(15, SECONDS)).endsWith("one");
         }
     }
@@ -166,16 +145,56 @@ final class CompanionReloadTest extends CompanionSite {
                 reload();
                 registry.remove(port == frontend ? "db" : "drained", "d1");
                 assertThat(clients.getFirst().getInputStream().read()).isNegative();
-                assertThat(ask(clients.getLast(), "")).endsWith("two");
+                assertThat(request(clients.getLast(), "/", "")).endsWith("two");
             }
         }
+    }
+
+    @Test
+    void restartClosesConnectionsOfOldWorkersToInstancesThatHaveLeft() throws Exception {
+        String service = "web: {mode: tcp, bind: '127.0.0.1:%d', drain: 1s}".formatted(frontend);
+        try (var one = new BackendServer("one");
+                var two = new BackendServer("two")) {
+            registry.put("web", "w1", "127.0.0.1", one.port());
+            registry.put("web", "w2", "127.0.0.1", two.port());
+            start(service.replace("1s", "10m"));
+            awaitServing(one.port(), two.port());
+            try (Socket left = connect(frontend, "one");
+                    Socket stays = connect(frontend, "two")) {
+                reload();
+                registry.remove("web", "w1");
+                await().atMost(15, SECONDS).until(() -> !file().contains(":" + one.port() + " "));
+                // After this reload, only the first worker knows the instance.
+                reload();
+                renderer.abandon();
+                start(service);
+                assertThat(left.getInputStream().read()).isNegative();
+                assertThat(request(stays, "/", "")).endsWith("two");
+            }
+        }
+    }
+
+    /** Red Hat's stock configuration has this line. */
+    @Test
+    void statsSocketWithoutAdminLevelDoesNotStopUpdates() throws Exception {
+        registry.put("web", "w1", "127.0.0.1", 20001);
+        start(
+                configWith(
+                        "global: [stats socket %s]".formatted(folder.resolve("ha.sock")), web("")));
+        awaitServing(20001);
+        reload();
+        registry.put("web", "w2", "127.0.0.1", 20002);
+        awaitServing(20001, 20002);
+        assertThat(status()).doesNotContain("Permission denied");
+        assertThat(RealHaproxy.ask(folder.resolve("ha.sock"), "show cli level"))
+                .hasValue("operator");
     }
 
     private static Socket connect(int port, String name) throws IOException {
         while (true) {
             var client = new Socket(InetAddress.getLoopbackAddress(), port);
             client.setSoTimeout(15_000);
-            if (ask(client, "").endsWith(name)) {
+            if (request(client, "/", "").endsWith(name)) {
                 return client;
             }
             client.close();

@@ -1,5 +1,6 @@
 package registry.haproxy;
 
+import java.util.function.Predicate;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -75,6 +76,12 @@ abstract class CompanionSite {
         return InputReader.parse(folder.resolve("input.yaml"), text(services));
     }
 
+    /** Returns the configuration with one more line in its {@code haproxy} section. */
+    RendererConfig configWith(String haproxyKey, String services) {
+        String text = text(services).replace("  config:", "  " + haproxyKey + "\n  config:");
+        return InputReader.parse(folder.resolve("input.yaml"), text);
+    }
+
     String text(String services) {
         return """
         agents: %s
@@ -132,6 +139,68 @@ abstract class CompanionSite {
         await().atMost(15, SECONDS)
                 .pollInterval(Duration.ofMillis(10))
                 .untilAsserted(() -> assertThat(serving("web")).containsExactlyInAnyOrder(ports));
+    }
+
+    /** Returns the server of the backend {@code web} that has the port. */
+    Slot server(int port) throws IOException {
+        return find(
+                RealHaproxy.ask(folder.resolve("ha.sock"), "show servers state").orElse(""), port);
+    }
+
+    private static Slot find(String serverStates, int port) throws IOException {
+        return Slot.parse(serverStates).getOrDefault("web", List.of()).stream()
+                .filter(slot -> slot.endpoint().port() == port)
+                .findFirst()
+                .orElseThrow();
+    }
+
+    void awaitServer(int port, Predicate<Slot> condition) {
+        await().atMost(30, SECONDS).ignoreExceptions().until(() -> server(port), condition);
+    }
+
+    /** Waits for a server in the state file that haproxy.cfg refers to. */
+    void awaitSavedState(int port, Predicate<Slot> condition) {
+        await().atMost(30, SECONDS)
+                .ignoreExceptions()
+                .until(
+                        () -> {
+                            String name =
+                                    file().replaceFirst("(?s).*server-state-file (\\S+).*", "$1");
+                            return find(Files.readString(Path.of(name)), port);
+                        },
+                        condition);
+    }
+
+    /** Reloads HAProxy as an operator does, and waits until the new worker has taken over. */
+    void reload() throws IOException {
+        Set<Long> before = processes().workers();
+        master().reload();
+        await().atMost(15, SECONDS)
+                .until(() ->
+                        processes().workers().stream().noneMatch(before::contains) && loaded() > 0);
+    }
+
+    Socket connect() throws IOException {
+        var client = new Socket(InetAddress.getLoopbackAddress(), frontend);
+        client.setSoTimeout(30_000);
+        return client;
+    }
+
+    /** Sends a request on a keep-alive connection and returns the whole response. */
+    static String request(Socket client, String path, String headers) throws IOException {
+        String request = "GET " + path + " HTTP/1.1\r\nHost: x\r\n" + headers + "\r\n";
+        client.getOutputStream().write(request.getBytes(US_ASCII));
+        var head = new StringBuilder();
+        while (head.indexOf("\r\n\r\n") < 0) {
+            int next = client.getInputStream().read();
+            if (next < 0) {
+                return head + " (connection closed)";
+            }
+            head.append((char) next);
+        }
+        String length = head.toString().replaceFirst("(?is).*content-length: (\\d+).*", "$1");
+        byte[] body = client.getInputStream().readNBytes(Integer.parseInt(length));
+        return head + new String(body, US_ASCII);
     }
 
     String status() throws IOException {

@@ -1,7 +1,8 @@
 package registry.haproxy;
 
-import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.stream.Collectors;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.List;
 import java.util.Map;
 import registry.api.Session;
@@ -12,8 +13,8 @@ public final class RecordingRuntimeApi implements RuntimeApi {
     public static final String HEADER =
             "1\n# be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight srv_time_since_last_change srv_port srv_check_status srv_agent_state\n";
 
-    private final Map<String, String> replies = new HashMap<>();
-    private final List<String> sent = new ArrayList<>();
+    private final Map<String, String> replies = new ConcurrentHashMap<>();
+    private final List<String> sent = new CopyOnWriteArrayList<>();
 
     public RecordingRuntimeApi reply(String command, String reply) {
         replies.put(command, reply);
@@ -43,6 +44,13 @@ public final class RecordingRuntimeApi implements RuntimeApi {
             return "IP changed from '127.0.0.1' to '10.0.0.1', port changed from '1' to '"
                     + port
                     + "' by 'stats socket command'";
+        }
+        if (command.startsWith("show servers state ")) {
+            String backend = " " + command.substring("show servers state ".length()) + " ";
+            return replies.getOrDefault("show servers state", "")
+                    .lines()
+                    .filter(line -> line.startsWith("#") || line.contains(backend))
+                    .collect(Collectors.joining("\n"));
         }
         if (command.startsWith("show stat ")) {
             return "# pxname,svname,scur";

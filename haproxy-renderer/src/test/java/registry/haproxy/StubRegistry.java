@@ -91,6 +91,20 @@ public final class StubRegistry implements AutoCloseable {
                         .formatted(id, service, port, fields));
     }
 
+    /** Registers an instance on the loopback address with one check in the given status. */
+    synchronized void putWithCheck(
+            String service, String id, int port, String check, String status) {
+        putRaw(
+                service,
+                id,
+                """
+                {"Node":{"Node":"n1","Address":"127.0.0.1"},
+                 "Service":{"ID":"%s","Service":"%s","Port":%d},
+                 "Checks":[{"CheckID":"%s","Status":"%s"}]}
+                """
+                        .formatted(id, service, port, check, status));
+    }
+
     /** Lists the service, as if an instance had the tag. */
     synchronized void tag(String service, String tag) {
         tags.put(service, tag);

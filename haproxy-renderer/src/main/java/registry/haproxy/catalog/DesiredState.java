@@ -157,6 +157,11 @@ public final class DesiredState {
         return known(service).expired(service, clock.instant());
     }
 
+    /** Returns whether the last response of the registry reported the instance as critical. */
+    public synchronized boolean isCritical(ServiceConfig service, Endpoint endpoint) {
+        return known(service).isCritical(endpoint);
+    }
+
     /** All instances of the service that were listed last, drained or not. */
     public synchronized List<DesiredServer> known(String serviceKey) {
         KnownService known = services.get(serviceKey);
@@ -182,14 +187,19 @@ public final class DesiredState {
     }
 
     /** Writes the last good answers if they have changed. */
-    public synchronized void save() throws IOException {
+    public void save() throws IOException {
+        // The lock is not held during the fsync, which would delay changes.
+        AtomicFile.write(file, Json.write(saved()));
+    }
+
+    private synchronized JsonNode saved() {
         ObjectNode root = Json.mapper().createObjectNode();
         services.forEach((key, known) -> {
             if (known.isKnown()) {
                 root.set(key, known.saved());
             }
         });
-        AtomicFile.write(file, Json.write(root));
+        return root;
     }
 
     /** What is known of the service, kept from now on in the place of another with its key. */

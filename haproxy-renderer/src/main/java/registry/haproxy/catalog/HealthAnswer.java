@@ -26,11 +26,13 @@ import registry.haproxy.config.RendererConfig.ServiceConfig;
  *
  * @param members may get traffic
  * @param failing where instances are that are not healthy
+ * @param critical the failing instances that have a critical check, not just a warning
  * @param others where instances are that are registered and not asked for, as far as that is known
  */
 public record HealthAnswer(
         List<DesiredServer> members,
         Set<Endpoint> failing,
+        Set<Endpoint> critical,
         Set<Endpoint> others,
         List<SkippedInstance> skipped) {
     private static final int MAX_NAME = 255;
@@ -91,6 +93,7 @@ public record HealthAnswer(
             List<JsonNode> entries, ServiceConfig service, Map<String, InetAddress> resolved) {
         Map<Endpoint, DesiredServer> members = new HashMap<>();
         Set<Endpoint> failing = new HashSet<>();
+        Set<Endpoint> critical = new HashSet<>();
         Set<Endpoint> others = new HashSet<>();
         List<SkippedInstance> skipped = new ArrayList<>();
         for (JsonNode entry :
@@ -112,6 +115,9 @@ public record HealthAnswer(
                             (first, second) -> oneOf(first, second, skipped));
                 } else {
                     (hasMeta(entry, service) ? failing : others).add(endpoint);
+                    if (isCritical(entry)) {
+                        critical.add(endpoint);
+                    }
                 }
             } catch (IllegalArgumentException e) {
                 skipped.add(new SkippedInstance(name, String.valueOf(e.getMessage())));
@@ -122,7 +128,16 @@ public record HealthAnswer(
         sorted.sort(
                 Comparator.comparing(DesiredServer::name)
                         .thenComparing(m -> m.endpoint().toString()));
-        return new HealthAnswer(List.copyOf(sorted), failing, others, List.copyOf(skipped));
+        critical.removeAll(members.keySet());
+        return new HealthAnswer(
+                List.copyOf(sorted), failing, critical, others, List.copyOf(skipped));
+    }
+
+    private static boolean isCritical(JsonNode entry) {
+        return entry.path("Checks")
+                .valueStream()
+                .filter(check -> !HealthCheck.isMaintenance(check.path("CheckID").asText()))
+                .anyMatch(check -> check.path("Status").asText().equals(HealthCheck.CRITICAL));
     }
 
     /**
@@ -168,7 +183,7 @@ public record HealthAnswer(
         rest.addAll(all.others);
         rest.addAll(all.failing);
         all.members.forEach(member -> rest.add(member.endpoint()));
-        return new HealthAnswer(members, failing, rest, skipped);
+        return new HealthAnswer(members, failing, critical, rest, skipped);
     }
 
     /**

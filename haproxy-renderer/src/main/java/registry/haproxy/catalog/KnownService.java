@@ -53,6 +53,7 @@ final class KnownService {
     private final Map<Endpoint, Instant> drainingSince = new HashMap<>();
     private final Map<Endpoint, Left> recent = new LinkedHashMap<>();
     private List<SkippedInstance> skipped = List.of();
+    private Set<Endpoint> critical = Set.of();
     private @Nullable Instant emptySince;
     private @Nullable Instant goneSince;
     private long index;
@@ -81,6 +82,7 @@ final class KnownService {
         answeredAt = now;
         error = null;
         skipped = answer.skipped();
+        critical = answer.critical();
         // A lower index is that of an older state, or of a new registry.
         boolean isLost = Long.compareUnsigned(newIndex, index) < 0;
         index = isLost && answer.members().isEmpty() ? LOST : newIndex;
@@ -135,6 +137,10 @@ final class KnownService {
 
     void failed(String why) {
         error = why;
+    }
+
+    boolean isCritical(Endpoint endpoint) {
+        return critical.contains(endpoint);
     }
 
     boolean isKnown() {

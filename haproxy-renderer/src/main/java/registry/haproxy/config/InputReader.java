@@ -1,5 +1,6 @@
 package registry.haproxy.config;
 
+import java.util.stream.Stream;
 import registry.haproxy.config.RendererConfig.Subset;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
@@ -34,7 +35,7 @@ import registry.haproxy.config.RendererConfig.ServiceConfig;
  * Makes a {@link RendererConfig} of an input file whose single values {@link InputSchema} checks.
  */
 public final class InputReader {
-    private static final JsonMapper MAPPER =
+    static final JsonMapper MAPPER =
             Json.mapper()
                     .rebuild()
                     .propertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE)
@@ -112,7 +113,9 @@ public final class InputReader {
             var service = (ObjectNode) member;
             service.putIfAbsent("service", service.get("key"));
             var check = (ObjectNode) service.get("check");
-            check.putIfAbsent("type", service.get("mode"));
+            boolean isHttp = Stream.of("path", "method", "host", "expect").anyMatch(check::has);
+            check.putIfAbsent("type", TextNode.valueOf(isHttp ? "http" : "tcp"));
+            check.putIfAbsent("method", TextNode.valueOf("GET"));
             // The user named no path to check: any answer but a server error shows that the
             // instance is alive.
             check.putIfAbsent(

@@ -150,6 +150,7 @@ public record RendererConfig(
      *     adds one for a datacenter
      * @param slots 0 chooses by the number of instances
      * @param onEmpty how long the last known instances are served when all are gone
+     * @param removed whether the service is no longer configured and its backend is only draining
      */
     public record ServiceConfig(
             String key,
@@ -182,7 +183,8 @@ public record RendererConfig(
             Duration onEmpty,
             Duration drain,
             List<String> frontend,
-            List<String> backend) {
+            List<String> backend,
+            boolean removed) {
 
         public boolean dynamic() {
             return servers.equals("dynamic");
@@ -223,15 +225,16 @@ public record RendererConfig(
         NONE
     }
 
+    /** The {@code check} key. Null fields get defaults that depend on the HAProxy section. */
     public record CheckConfig(
             CheckType type,
             String method,
             String path,
             @Nullable String host,
             String expect,
-            Duration interval,
-            Duration fastInterval,
-            Duration timeout,
-            int fall,
-            int rise) {}
+            @Nullable Duration interval,
+            @Nullable Duration fastInterval,
+            @Nullable Duration timeout,
+            @Nullable Integer fall,
+            @Nullable Integer rise) {}
 }

@@ -105,6 +105,9 @@ public final class ConfigFile {
             String text =
                     renderer.render(1, empty)
                             .replace(config.dataDir() + "/routes-", folder + "/routes-");
+            // A missing state file is a warning, which "zero-warning" turns into an error.
+            Path state = Files.writeString(folder.resolve("state"), ServerStates.HEADER);
+            text = text.replace(renderer.stateFile(empty).toString(), state.toString());
             return new ConfigFile(config.haproxy()).validate(text, folder.resolve("haproxy.cfg"));
         } finally {
             DurableFiles.deleteTree(folder);

@@ -1,5 +1,7 @@
 package registry.haproxy.engine;
 
+import registry.haproxy.runtime.AdminSocket;
+import java.nio.file.Path;
 import java.lang.module.ModuleDescriptor.Version;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -14,7 +16,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.os.Sha256;
@@ -23,14 +24,11 @@ import registry.haproxy.config.ConfigTemplate;
 import registry.haproxy.config.Printable;
 import registry.haproxy.config.RendererConfig;
 import registry.haproxy.config.RendererConfig.BindTls;
-import registry.haproxy.config.RendererConfig.CheckConfig;
-import registry.haproxy.config.RendererConfig.CheckType;
 import registry.haproxy.config.RendererConfig.FrontendConfig;
 import registry.haproxy.config.RendererConfig.HaproxyConfig;
 import registry.haproxy.config.RendererConfig.Mode;
 import registry.haproxy.config.RendererConfig.ServiceConfig;
 import registry.haproxy.runtime.HaproxyVersion;
-import registry.haproxy.runtime.Slot;
 
 /**
  * Writes the complete haproxy.cfg. The servers in it are the present members, in the slots they
@@ -40,8 +38,8 @@ public final class ConfigRenderer {
     /** How a file of ours begins. */
     static final String MARK = "# Written by registry-haproxy";
 
-    private static final Pattern DEFAULT_SERVER =
-            Pattern.compile("(?m)^\\s*default-server([^#\\n]+)");
+    /** The weight of a server with an agent check, of which the agent reports a percentage. */
+    static final int AGENT_WEIGHT = 100;
 
     /** Takes the requests that older workers pass on. No key ends with a colon. */
     private static final String PASSED_ON = "passed-on:";
@@ -77,6 +75,8 @@ public final class ConfigRenderer {
     private final List<String> global;
 
     private Map<String, String> settings = Map.of();
+    private final Map<String, BackendSection> sections = new HashMap<>();
+    private final Map<String, CheckPolicy> checks = new HashMap<>();
 
     /** The keys of backends whose requests an older worker passes on. */
     private final Set<String> passing = new HashSet<>();
@@ -119,6 +119,11 @@ public final class ConfigRenderer {
                 passing.add(key);
             }
         });
+        services.forEach((key, service) -> {
+            var section = BackendSection.of(settings.getOrDefault(key, ""));
+            sections.put(key, section);
+            checks.put(key, CheckPolicy.of(service, section, "backend".equals(places.get(key))));
+        });
     }
 
     /** All that HAProxy reads, but for the servers. */
@@ -141,6 +146,31 @@ public final class ConfigRenderer {
     /** Whether connections end as soon as their server is down. */
     boolean endsWhenDown(ServiceConfig service) {
         return addedOptions(service).contains(" on-marked-down shutdown-sessions");
+    }
+
+    CheckPolicy check(ServiceConfig service) {
+        return checks.getOrDefault(service.key(), CheckPolicy.NONE);
+    }
+
+    /** Returns the comment that marks the backend of a removed service. */
+    static String removedMark(ServiceConfig service) {
+        return "# The service " + service.key() + " was removed. Its backend is draining.";
+    }
+
+    /** Returns the state file that the configuration with these servers refers to. */
+    Path stateFile(Map<String, List<Optional<DesiredServer>>> slots) {
+        var servers = new StringBuilder();
+        for (ServiceConfig service : services.values()) {
+            servers.append(service.key());
+            for (PlacedServer server :
+                    PlacedServer.of(service, slots.getOrDefault(service.key(), List.of()))) {
+                if (server.member().isPresent()) {
+                    servers.append(ServerLine.of(server.name(), server.id(), server.member()));
+                }
+            }
+        }
+        return StateFiles.path(
+                config.haproxy(), servers.toString().getBytes(StandardCharsets.UTF_8));
     }
 
     RouteMaps routes() {
@@ -182,11 +212,13 @@ public final class ConfigRenderer {
     /** All that holds for each server of the service alike, with a blank before each option. */
     private String options(ServiceConfig service) {
         String text = settings.getOrDefault(service.key(), "") + service.serverOptions();
-        // An agent names a percentage of the first weight.
-        String weight = text.contains("agent-check") ? " weight 100" : "";
+        String weight = text.contains("agent-check") ? " weight " + AGENT_WEIGHT : "";
         // The hash is else made of the servers' ids, and another HAProxy has others.
         boolean hasKey = text.contains("hash-type consistent") && isAtLeast("3.0");
-        return weight + (hasKey ? " hash-key addr-port" : "") + ServerLine.options(service);
+        return weight
+                + (hasKey ? " hash-key addr-port" : "")
+                + check(service).serverOptions()
+                + ServerLine.options(service);
     }
 
     /**
@@ -194,11 +226,8 @@ public final class ConfigRenderer {
      * default-server}; it has an address, so that nothing is to be resolved.
      */
     String addedOptions(ServiceConfig service) {
-        return DEFAULT_SERVER
-                        .matcher(settings.getOrDefault(service.key(), ""))
-                        .results()
-                        .map(line -> " " + line.group(1).strip())
-                        .collect(Collectors.joining())
+        BackendSection section = sections.get(service.key());
+        return (section == null ? "" : section.defaultServerOptions())
                         .replaceAll(" (init-addr|resolvers|resolve-[a-z]+) +\\S+|[^ -~]|[;\"']", "")
                 + options(service);
     }
@@ -207,7 +236,8 @@ public final class ConfigRenderer {
         var out = new StringBuilder(4096);
         out.append(MARK + " from ").append(config.file());
         out.append(": changes made here are overwritten.\n");
-        out.append(template.render((word, key) -> lines(word, key, version, slots)));
+        Path stateFile = stateFile(slots);
+        out.append(template.render((word, key) -> lines(word, key, version, stateFile, slots)));
         Set<String> standbys = new HashSet<>();
         services.values().forEach(service -> standbys.add(service.standby()));
         services.values().stream()
@@ -247,20 +277,22 @@ public final class ConfigRenderer {
             String word,
             @Nullable String key,
             long version,
+            Path stateFile,
             Map<String, List<Optional<DesiredServer>>> slots) {
         var out = new StringBuilder();
         switch (word) {
-            case "global" -> global(out, version);
+            case "global" -> global(out, version, stateFile);
             case "defaults" -> defaults(out);
             case "frontends" -> frontends(out);
             case "rules" -> passOn(out, Objects.requireNonNull(key));
             default -> {
                 ServiceConfig service = Objects.requireNonNull(services.get(key));
                 if (word.equals("backend")) {
-                    backend(out, service, slots.getOrDefault(key, List.of()));
+                    backend(out, service);
                 } else {
-                    servers(out, service, slots.getOrDefault(key, List.of()));
+                    check(service).directives().forEach(directive -> line(out, directive));
                 }
+                servers(out, service, stateFile, slots.getOrDefault(key, List.of()));
             }
         }
         return out.toString();
@@ -300,25 +332,27 @@ public final class ConfigRenderer {
                 .forEach(service -> frontend(out, service));
     }
 
-    private void global(StringBuilder out, long version) {
+    private void global(StringBuilder out, long version, Path stateFile) {
         HaproxyConfig haproxy = config.haproxy();
-        String socket = "stats socket " + haproxy.socket();
         if (haproxy.maxConnections() != null) {
             unlessGiven(out, "maxconn", "maxconn " + haproxy.maxConnections());
             // HAProxy counts a file descriptor for each unused slot. Without this line it would
             // exit, instead of logging a warning, if that estimate exceeds the process's limit.
             unlessGiven(out, "(no )?strict-limits", "no strict-limits");
         }
-        unlessGiven(
-                out,
-                Pattern.quote(socket) + " (.* )?level admin",
-                socket + " mode 600 level admin expose-fd listeners");
+        AdminSocket.missing(haproxy.socket(), global)
+                .ifPresent(socket ->
+                        line(
+                                out,
+                                "stats socket "
+                                        + socket
+                                        + " mode 600 level admin expose-fd listeners"));
         if (others.isEmpty()) {
             unlessGiven(out, "stats timeout", "stats timeout 30s");
             // Bounds the life of the workers that a reload has replaced.
             unlessGiven(out, "(hard-stop-after|mworker-max-reloads)", "hard-stop-after 1h");
         }
-        unlessGiven(out, "server-state-file", "server-state-file " + haproxy.stateFile());
+        unlessGiven(out, "server-state-file", "server-state-file " + stateFile);
         line(out, "set-var proc.cfgver int(" + version + ")");
         haproxy.global().forEach(raw -> line(out, raw));
     }
@@ -452,12 +486,13 @@ public final class ConfigRenderer {
         return "server " + name + " unix@" + entrance(folder, key) + " send-proxy-v2 no-ssl ";
     }
 
-    private void backend(
-            StringBuilder out, ServiceConfig service, List<Optional<DesiredServer>> slots) {
+    private void backend(StringBuilder out, ServiceConfig service) {
         out.append("\nbackend ").append(service.key()).append('\n');
+        if (service.removed()) {
+            line(out, removedMark(service));
+        }
         line(out, mode(service.mode()));
         line(out, "balance " + service.balance());
-        CheckConfig check = service.check();
         if (service.mode() == Mode.HTTP) {
             line(out, "retry-on conn-failure empty-response response-timeout");
             // What is not idempotent must not be sent twice; a refused connection is still tried
@@ -465,36 +500,22 @@ public final class ConfigRenderer {
             line(out, "http-request disable-l7-retry if METH_POST or { method PATCH }");
         }
         passOn(out, service.key());
-        if (check.type() == CheckType.HTTP) {
-            String host = check.host() == null ? service.key() : check.host();
-            line(out, "option httpchk");
-            String request = "meth " + check.method() + " uri '" + check.path() + "' ver HTTP/1.1";
-            line(out, "http-check send " + request + " hdr Host " + host);
-            line(out, "http-check expect status " + check.expect());
-        }
-        if (check.type() != CheckType.NONE) {
-            line(out, "timeout check " + millis(check.timeout()));
-        }
+        check(service).directives().forEach(directive -> line(out, directive));
         service.backend().forEach(raw -> line(out, raw));
-        servers(out, service, slots);
     }
 
     private void servers(
-            StringBuilder out, ServiceConfig service, List<Optional<DesiredServer>> slots) {
+            StringBuilder out,
+            ServiceConfig service,
+            Path stateFile,
+            List<Optional<DesiredServer>> slots) {
         line(out, "load-server-state-from-file " + (ownStateFile ? "local" : "global"));
         if (ownStateFile) {
-            line(out, "server-state-file-name " + config.haproxy().stateFile());
+            line(out, "server-state-file-name " + stateFile);
         }
         String options = options(service);
-        Set<String> names = new HashSet<>();
-        for (int number = 1; number <= slots.size(); number++) {
-            Optional<DesiredServer> member = slots.get(number - 1);
-            if (!service.dynamic()) {
-                line(out, ServerLine.of("srv" + number, number, member) + options);
-            } else if (member.isPresent()) {
-                String name = Slot.name(member.get(), names);
-                line(out, ServerLine.of(name, Slot.ADDED + number, member) + options);
-            }
+        for (PlacedServer server : PlacedServer.of(service, slots)) {
+            line(out, ServerLine.of(server.name(), server.id(), server.member()) + options);
         }
         if (service.standby() != null) {
             String server = server(String.valueOf(service.backup()), service.standby());

@@ -1,5 +1,6 @@
 package registry.haproxy.engine;
 
+import java.util.stream.Collectors;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.module.ModuleDescriptor.Version;
@@ -16,7 +17,6 @@ import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -62,6 +62,9 @@ public final class Engine implements Runnable {
     private final Notifier notifier;
     private final SlotLayout slotLayout;
     private final OldWorkers oldWorkers;
+    private final ConfigUpdater configUpdater;
+    private final BackgroundTask saveInstances;
+    private final BackgroundTask saveReport;
 
     /** A flapping instance would produce thousands of lines. */
     private final LogLimit changeLog = new LogLimit(Duration.ofSeconds(10));
@@ -83,6 +86,10 @@ public final class Engine implements Runnable {
     private long version;
 
     private long loaded;
+
+    /** The PID of the worker in the last pass; 0 while HAProxy is not running. */
+    private long workerPid;
+
     private boolean started;
     private boolean inStep;
     private boolean serving = true;
@@ -108,6 +115,9 @@ public final class Engine implements Runnable {
         this.process = process;
         this.status = status;
         this.notifier = notifier;
+        this.configUpdater = new ConfigUpdater(config.haproxy(), worker, reloader, slotLayout);
+        this.saveInstances = new BackgroundTask("save-instances", desired::save);
+        this.saveReport = new BackgroundTask("save-report", status::save);
     }
 
     /** Called when the members of the service may have changed. */
@@ -131,6 +141,13 @@ public final class Engine implements Runnable {
                 return;
             }
         }
+    }
+
+    /** Waits for the background writes. Call this after {@link #run} has returned. */
+    public void finishWrites() throws InterruptedException {
+        configUpdater.finish();
+        saveInstances.finish();
+        saveReport.finish();
     }
 
     private Set<String> await() throws InterruptedException {
@@ -175,6 +192,7 @@ public final class Engine implements Runnable {
             schedule.lookAfter(Schedule.FULL);
         }
         if (full) {
+            Optional.ofNullable(configUpdater.failure()).ifPresent(problems::add);
             inStep = quiet && problems.isEmpty() && loaded == version && !reloader.isPending();
         }
         if (full || !problems.isEmpty()) {
@@ -227,8 +245,9 @@ public final class Engine implements Runnable {
         try (session) {
             loaded = version(session);
             schedule.answered();
+            boolean isNewWorker = noteWorker(session);
             // Between the full passes the servers show what HAProxy itself has found out.
-            boolean all = full || schedule.areServersDue();
+            boolean all = full || isNewWorker || schedule.areServersDue();
             Map<String, List<Slot>> actual = all ? look(session) : slotsOf(dirty, session);
             List<SlotPlan> plans = SlotPlan.all(renderer, desired, actual, session);
             boolean quiet = plans.stream().allMatch(SlotPlan::isDone);
@@ -237,26 +256,33 @@ public final class Engine implements Runnable {
             }
             growBackends(plans, actual, problems);
             apply(session, SlotPlan.changes(WriterHandover.withoutNewWriters(plans)), problems);
+            if (full || isNewWorker) {
+                apply(session, renderer.routes().changes(session, actual.keySet()), problems);
+            }
             if (all) {
-                apply(session, unanswered(session, actual), problems);
+                actual.putAll(slotsOf(changedServices(plans), session));
+                apply(
+                        session,
+                        UnresponsiveServers.shutdowns(renderer, desired, actual, session),
+                        problems);
+                updateFiles(actual);
+                closeInOldWorkers(actual);
                 schedule.lookAtServersAfter(Schedule.SERVERS);
             }
             if (full) {
-                adaptTo(HaproxyVersion.parse(session.send("show info")));
-                apply(session, renderer.routes().changes(session, actual.keySet()), problems);
-                endInOldWorkers(actual);
-                serveStructure(session, quiet ? actual : look(session));
-                if (!reloader.isPending()) {
-                    apply(
-                            session,
-                            WriterHandover.advance(plans, session, reloader.master()),
-                            problems);
-                }
+                handOverWriters(session, plans, problems);
                 inspect(session, problems);
-                schedule.lookAtAllAfter(quiet ? Schedule.FULL : Schedule.SERVERS);
             }
-            if (reloader.isPending()
-                    || plans.stream().anyMatch(SlotPlan::isMakingRoom)
+            boolean isReloading =
+                    reloader.isPending() || loaded != version && reloader.rejection() == null;
+            if (full || isReloading) {
+                configUpdater.requestStep();
+            }
+            schedule.probeAfter(isReloading ? Schedule.RETRY : Schedule.SERVERS);
+            if (full) {
+                schedule.lookAtAllAfter(quiet && !isReloading ? Schedule.FULL : Schedule.SERVERS);
+            }
+            if (plans.stream().anyMatch(SlotPlan::isMakingRoom)
                     || plans.stream().anyMatch(WriterHandover::isPending)
                     || !isReady()) {
                 schedule.lookAtAllSoon();
@@ -265,31 +291,46 @@ public final class Engine implements Runnable {
         }
     }
 
-    /**
-     * Has HAProxy send elsewhere what waits for servers that no longer answer; else it would hang
-     * until {@code timeout server}. Not at once ({@code on-marked-down shutdown-sessions}), for
-     * that fails requests that are still connecting, which {@code redispatch} saves; and not when
-     * the check was answered, if only by an error: such a server may be finishing what it has.
-     */
-    private List<Change> unanswered(Session session, Map<String, List<Slot>> actual) {
-        long patience = config.haproxy().timeout().connect().toSeconds();
-        Predicate<Slot> isConnected = Statistics.isConnected(session);
-        List<Change> cuts = new ArrayList<>();
-        actual.forEach((backend, slots) ->
-                slots.stream()
-                        .filter(slot -> renderer.isRetried(backend) && slot.hasTimedOut())
-                        .filter(slot -> slot.sinceChange() > patience && isConnected.test(slot))
-                        .forEach(slot -> cuts.add(Change.shutdown(backend, slot))));
-        return cuts;
+    /** Returns whether the worker has changed, in which case all its servers must be compared. */
+    private boolean noteWorker(Session session) throws IOException {
+        long pid = session.info("Pid");
+        if (pid == workerPid) {
+            return false;
+        }
+        adaptTo(HaproxyVersion.parse(session.send("show info")));
+        workerPid = pid;
+        return true;
     }
 
-    private void endInOldWorkers(Map<String, List<Slot>> actual) {
+    private void handOverWriters(Session session, List<SlotPlan> plans, List<String> problems)
+            throws IOException {
+        List<SlotPlan> ready =
+                plans.stream()
+                        .filter(WriterHandover::isPending)
+                        .filter(plan -> configUpdater.isWritten(plan.service()))
+                        .toList();
+        // Checked last, because the step that wrote the file may have started a reload.
+        if (!reloader.isPending()) {
+            apply(session, WriterHandover.advance(ready, session, reloader.master()), problems);
+        }
+    }
+
+    private static Set<String> changedServices(List<SlotPlan> plans) {
+        return plans.stream()
+                .filter(plan -> !plan.isDone())
+                .map(plan -> plan.service().key())
+                .collect(Collectors.toSet());
+    }
+
+    private void closeInOldWorkers(Map<String, List<Slot>> actual) {
         Master master = reloader.master();
+        // The master does not respond while it loads a configuration.
         if (master != null && !reloader.isPending()) {
             try {
-                oldWorkers.end(master, renderer, actual, System.nanoTime());
+                oldWorkers.closeDueConnections(
+                        master, workerPid, renderer, actual, loaded == version, System.nanoTime());
             } catch (IOException | UncheckedIOException e) {
-                LOG.debug("the workers before are not seen to now: {}", e.toString());
+                LOG.debug("failed to query old workers: error=\"{}\"", e.toString());
             }
         }
     }
@@ -323,6 +364,7 @@ public final class Engine implements Runnable {
     /** Writes the files for a HAProxy that does not run, and starts it if that is ours to do. */
     private void awaitStart(List<String> problems) throws IOException {
         loaded = 0;
+        workerPid = 0;
         if (!seen.isEmpty()) {
             // Another program may be installed when HAProxy starts again.
             adaptTo(HaproxyVersion.ofProgram(config.haproxy().binary()));
@@ -330,9 +372,8 @@ public final class Engine implements Runnable {
         seen = Map.of();
         schedule.lookAfter(Schedule.RETRY);
         try {
-            renderer.routes().save(config.haproxy().config());
-            String text = render(Map.of());
-            reloader.prepareStart(version, text, isComplete());
+            updateVersion();
+            configUpdater.prepareStart(renderer, version, isComplete());
         } catch (IOException e) {
             // What is on disk already is better than no HAProxy.
             problems.add(DurableFiles.explain(e));
@@ -356,7 +397,10 @@ public final class Engine implements Runnable {
 
     private Map<String, List<Slot>> look(Session session) throws IOException {
         long begun = System.nanoTime();
-        Map<String, List<Slot>> actual = Slot.parse(session.send("show servers state"));
+        String reply = session.send("show servers state");
+        Map<String, List<Slot>> actual = Slot.parse(reply);
+        // When taking over from the user's own configuration, its servers have the check state.
+        configUpdater.observe(loaded == 0 ? Slot.parseAll(reply) : actual);
         schedule.looked(System.nanoTime() - begun);
         if (loaded > 0 && loaded == version) {
             // A backend without servers has no line.
@@ -435,23 +479,20 @@ public final class Engine implements Runnable {
         version = version & ~0xff | reloads & 0xff;
     }
 
-    private void serveStructure(Session session, Map<String, List<Slot>> actual)
-            throws IOException {
+    private void updateFiles(Map<String, List<Slot>> actual) {
         slotLayout.observe(config.services(), actual);
         if (isReady() || loaded == 0) {
-            renderer.routes().save(config.haproxy().config());
-            String text = render(actual);
-            reloader.step(version, text, loaded, session);
+            updateVersion();
+            configUpdater.update(renderer, version, loaded, actual);
         }
     }
 
-    /** The configuration with the present members; {@link #version} is set to its version. */
-    private String render(Map<String, List<Slot>> actual) {
-        long structure = renderer.version(slotLayout.counts(config.services()));
+    /** Sets {@link #version} to that of the current structure. */
+    private void updateVersion() {
+        long structure = renderer.version(slotLayout.counts(renderer.config().services()));
         if (!ConfigRenderer.isSameStructure(version, structure)) {
             version = ConfigRenderer.isSameStructure(loaded, structure) ? loaded : structure;
         }
-        return renderer.render(version, slotLayout.places(config.services(), actual));
     }
 
     /** The version that HAProxy runs; 0 for a configuration that is not ours. */
@@ -465,11 +506,11 @@ public final class Engine implements Runnable {
         if (rejection != null) {
             problems.add(rejection);
         }
-        try {
-            desired.save();
-        } catch (IOException e) {
-            problems.add("the last good answers: " + DurableFiles.explain(e));
+        String saveError = saveInstances.failure();
+        if (saveError != null) {
+            problems.add("the last good answers: " + saveError);
         }
+        saveInstances.request();
         if (!problems.isEmpty()) {
             if (status.trouble(problems.getFirst(), serving)) {
                 LOG.warn("{}", String.join("; ", problems));
@@ -477,10 +518,9 @@ public final class Engine implements Runnable {
         } else if (status.fine()) {
             LOG.info("HAProxy is in step again");
         }
-        try {
-            status.write(config, desired, seen, failed, reloader, version, loaded, inStep);
-        } catch (IOException e) {
-            LOG.debug("the status cannot be written: {}", e.toString());
+        if (status.update(config, desired, seen, failed, reloader, version, loaded, inStep)
+                || saveReport.failure() != null) {
+            saveReport.request();
         }
     }
 }

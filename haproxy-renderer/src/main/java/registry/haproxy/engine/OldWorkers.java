@@ -8,18 +8,24 @@ import java.util.Map;
 import java.util.Set;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.haproxy.catalog.DesiredState;
+import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.RendererConfig.ServiceConfig;
 import registry.haproxy.runtime.Master;
 import registry.haproxy.runtime.RuntimeApi.Session;
 import registry.haproxy.runtime.Slot;
 
 /**
- * The workers that reloads have left to finish their connections. They check no server and take no
- * changes: what the present worker would end is ended here, one connection after the other. Owned
- * by the engine's thread.
+ * Closes connections in the workers that earlier reloads have replaced. An old worker runs no
+ * health checks and rejects server commands, so its connections are closed one by one, at the time
+ * when the current worker would close them.
+ *
+ * <p>HAProxy 2.6 may drop connections of a worker that is queried while it exits. Old workers are
+ * therefore queried only at startup, to learn which instances they use, and when connections to an
+ * instance must be closed. Not thread-safe.
  */
 final class OldWorkers {
     private static final Logger LOG = LoggerFactory.getLogger(OldWorkers.class);
@@ -28,71 +34,142 @@ final class OldWorkers {
     private static final Pattern SESSION =
             Pattern.compile("(?m)^(0x[0-9a-f]+): .* be=(\\S+) srv=([^<\\s]\\S*) ");
 
+    private record Server(String backend, Endpoint endpoint) {}
+
+    /** An instance to which an old worker may have connections. */
+    private static final class Tracked {
+        /** Its service as last configured. */
+        ServiceConfig service;
+
+        /** When it left the current worker, in nanoseconds; null while it is in service. */
+        @Nullable Long leftAt;
+
+        /** The current worker at the time when its connections were closed; 0 if they were not. */
+        long closedUnder;
+
+        Tracked(ServiceConfig service) {
+            this.service = service;
+        }
+    }
+
     private final DesiredState desired;
-
-    /** Servers as in {@code web 10.0.0.1:80}. */
-    private Set<String> serving = Set.of();
-
-    private final Map<String, Long> leftSince = new HashMap<>();
+    private final Map<Server, Tracked> tracked = new HashMap<>();
+    private boolean hasReadOldWorkers;
 
     OldWorkers(DesiredState desired) {
         this.desired = desired;
     }
 
     /**
-     * Ends the connections whose time has passed.
+     * Closes the connections that are due.
      *
-     * @param present all servers of the present worker
-     * @param now nanoseconds
+     * @param worker the PID of the current worker
+     * @param current all servers of the current worker, by backend
+     * @param isLoaded whether the current worker runs the configuration of {@code renderer}
+     * @param now in nanoseconds
      */
-    void end(Master master, ConfigRenderer renderer, Map<String, List<Slot>> present, long now)
+    void closeDueConnections(
+            Master master,
+            long worker,
+            ConfigRenderer renderer,
+            Map<String, List<Slot>> current,
+            boolean isLoaded,
+            long now)
             throws IOException {
-        Set<String> listed = new HashSet<>();
-        Set<String> up = new HashSet<>();
-        Set<String> silent = new HashSet<>();
-        present.forEach((backend, slots) -> {
-            for (Slot slot : slots) {
-                String server = backend + " " + slot.endpoint();
-                if (slot.isInService()) {
-                    (slot.isUp() ? up : listed).add(server);
-                }
-                if (slot.hasTimedOut() && renderer.isRetried(backend)) {
-                    silent.add(server);
-                }
+        Map<Server, Slot> slots = track(renderer, current);
+        if (!hasReadOldWorkers) {
+            for (long pid : master.look().oldExcept(worker)) {
+                track(renderer, servers(master.worker(pid)));
             }
-        });
-        serving.stream().filter(server -> !up.contains(server)).forEach(s -> leftSince.put(s, now));
-        serving = up;
-        leftSince.keySet().removeAll(up);
-        Set<String> ended = new HashSet<>();
-        leftSince.forEach((server, since) -> {
-            ServiceConfig service = renderer.service(server.replaceFirst(" .*", ""));
-            if (service == null
-                    || renderer.endsWhenDown(service)
-                    || silent.contains(server)
-                    || desired.expired(service).stream().anyMatch(e -> server.endsWith(" " + e))
-                    || !listed.contains(server) && now - since >= service.drain().toNanos()) {
-                ended.add(server);
-            }
-        });
-        // Each question may cost a client of HAProxy 2.6 its connection.
-        for (long pid : ended.isEmpty() ? Set.<Long>of() : master.look().old()) {
-            Session worker = master.worker(pid);
-            Set<String> names = new HashSet<>();
-            Slot.parse(worker.send("show servers state"))
-                    .forEach((backend, slots) ->
-                            slots.stream()
-                                    .filter(slot -> ended.contains(backend + " " + slot.endpoint()))
-                                    .forEach(slot -> names.add(backend + "/" + slot.name())));
-            end(worker, names);
+            hasReadOldWorkers = true;
         }
-        leftSince.keySet().removeAll(ended);
+        Set<Server> due = new HashSet<>();
+        tracked.forEach((server, entry) -> {
+            Slot slot = slots.get(server);
+            boolean isRemoved = entry.service.removed() && isLoaded;
+            if (slot != null && slot.isInService() && !isRemoved) {
+                entry.leftAt = null;
+            } else if (entry.leftAt == null) {
+                entry.leftAt = now;
+            }
+            if (!isDue(renderer, server.endpoint(), entry, slot, now)) {
+                entry.closedUnder = 0;
+            } else if (entry.closedUnder != worker) {
+                due.add(server);
+            }
+        });
+        if (!due.isEmpty()) {
+            for (long pid : master.look().oldExcept(worker)) {
+                close(master.worker(pid), pid, due);
+            }
+        }
+        tracked.forEach((server, entry) -> {
+            if (due.contains(server)) {
+                entry.closedUnder = worker;
+            }
+        });
+        tracked.entrySet()
+                .removeIf(
+                        one -> one.getValue().closedUnder != 0 && !slots.containsKey(one.getKey()));
     }
 
-    private static void end(Session worker, Set<String> servers) throws IOException {
-        LOG.info("shutdown in a worker that a reload has left: {}", servers);
+    private boolean isDue(
+            ConfigRenderer renderer,
+            Endpoint endpoint,
+            Tracked entry,
+            @Nullable Slot slot,
+            long now) {
+        ServiceConfig service = entry.service;
+        if (entry.leftAt != null && now - entry.leftAt >= service.drain().toNanos()) {
+            return true;
+        }
+        if (slot != null && slot.isInService() && slot.isUp()) {
+            return false;
+        }
+        return renderer.endsWhenDown(service)
+                || desired.expired(service).contains(endpoint)
+                || slot != null
+                        && UnresponsiveServers.isUnresponsive(renderer, desired, service, slot);
+    }
+
+    /** Starts tracking the servers of configured services, and returns them by address. */
+    private Map<Server, Slot> track(ConfigRenderer renderer, Map<String, List<Slot>> backends) {
+        Map<Server, Slot> found = new HashMap<>();
+        backends.forEach((backend, slots) -> {
+            ServiceConfig service = renderer.service(backend);
+            for (Slot slot : slots) {
+                if (slot.isUnused()) {
+                    continue;
+                }
+                var server = new Server(backend, slot.endpoint());
+                found.merge(server, slot, (first, second) -> first.isInService() ? first : second);
+                if (service != null) {
+                    tracked.computeIfAbsent(server, _ -> new Tracked(service)).service = service;
+                }
+            }
+        });
+        return found;
+    }
+
+    /** Returns the servers of a worker; empty if the worker has exited in the meantime. */
+    private static Map<String, List<Slot>> servers(Session worker) throws IOException {
+        String reply = worker.send("show servers state");
+        return reply.startsWith("Can't find the target PID") ? Map.of() : Slot.parse(reply);
+    }
+
+    private static void close(Session worker, long pid, Set<Server> due) throws IOException {
+        Set<String> names = new HashSet<>();
+        servers(worker)
+                .forEach((backend, slots) ->
+                        slots.stream()
+                                .filter(slot -> due.contains(new Server(backend, slot.endpoint())))
+                                .forEach(slot -> names.add(backend + "/" + slot.name())));
+        if (names.isEmpty()) {
+            return;
+        }
+        LOG.info("closing connections in old worker: pid={} servers={}", pid, names);
         for (MatchResult session : SESSION.matcher(worker.send("show sess")).results().toList()) {
-            if (servers.contains(session.group(2) + "/" + session.group(3))) {
+            if (names.contains(session.group(2) + "/" + session.group(3))) {
                 worker.send("shutdown session " + session.group(1));
             }
         }

@@ -1,5 +1,6 @@
 package registry.haproxy.engine;
 
+import java.util.concurrent.atomic.AtomicLong;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -7,12 +8,10 @@ import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.Objects;
 import java.util.function.LongSupplier;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.GoDuration;
-import registry.haproxy.config.AtomicFile;
 import registry.haproxy.config.RendererConfig.HaproxyConfig;
 import registry.haproxy.runtime.Master;
 import registry.haproxy.runtime.RuntimeApi.Session;
@@ -20,8 +19,11 @@ import registry.haproxy.runtime.RuntimeApi.Session;
 /**
  * Writes haproxy.cfg and reloads HAProxy when the structure has changed. HAProxy loses reloads that
  * follow each other closely. So there is one at a time, it counts only when the new worker reports
- * the new version and the master lists that worker, and it is requested again until then. Owned by
- * the engine's thread; no call waits for a reload.
+ * the new version and the master lists that worker, and it is requested again until then. No reload
+ * starts while another one runs, including one that an operator has started.
+ *
+ * <p>Thread-safe. No call waits for a reload, but {@link #step} and {@link #prepareStart} can block
+ * for seconds in {@code haproxy -c}. The accessors never block.
  */
 public final class Reloader {
     private static final Logger LOG = LoggerFactory.getLogger(Reloader.class);
@@ -34,23 +36,23 @@ public final class Reloader {
     private static final int MOST_TRIES = 3;
     private static final Duration REJECTED = Duration.ofSeconds(30);
     private static final Duration LONGEST_REJECTED = Duration.ofHours(1);
-    // A state file without servers; none at all is a warning at each load.
-    private static final String NO_STATE = "1\n";
-    // Added servers in maintenance, whose names others may have in the file. The third field is the
-    // id, the seventh the administrative state.
-    private static final Pattern LEFT =
-            Pattern.compile("(?m)^\\S+ \\S+ \\d{5,} (\\S+ ){3}\\d*[13579] .*\n?");
 
     private final ConfigFile file;
     private final Path socketFolder;
-    private final Path stateFile;
+    private final StateFiles stateFiles;
     private final @Nullable Master master;
     private final LongSupplier nanoTime;
 
-    private @Nullable Pending pending;
-    private @Nullable Rejected rejected;
+    private volatile @Nullable Pending pending;
+    private volatile @Nullable Rejected rejected;
     private long lastReload;
-    private long reloads;
+    private final AtomicLong reloads = new AtomicLong();
+
+    /** The worker of the previous step; 0 before the first one. */
+    private long worker;
+
+    /** The version that has passed {@code haproxy -c} and is waiting for its reload; 0 for none. */
+    private long validated;
 
     /** A reload that was requested and has not happened yet. */
     private record Pending(
@@ -71,7 +73,7 @@ public final class Reloader {
     Reloader(HaproxyConfig haproxy, @Nullable Master master, LongSupplier nanoTime) {
         this.file = new ConfigFile(haproxy);
         this.socketFolder = Objects.requireNonNull(haproxy.socket().getParent());
-        this.stateFile = haproxy.stateFile();
+        this.stateFiles = new StateFiles(haproxy);
         this.master = master;
         this.nanoTime = nanoTime;
         this.lastReload = nanoTime.getAsLong() - APART.toNanos();
@@ -86,7 +88,7 @@ public final class Reloader {
     }
 
     long reloads() {
-        return reloads;
+        return reloads.get();
     }
 
     /** What was rejected is tried again at once: somebody may have removed the cause. */
@@ -96,61 +98,87 @@ public final class Reloader {
 
     /** Why the present structure does not run; null when it does or is on its way. */
     @Nullable String rejection() {
-        return rejected == null ? null : rejected.why();
+        Rejected last = rejected;
+        return last == null ? null : last.why();
     }
 
     /**
      * Writes the file for a HAProxy that does not run.
      *
      * @param complete whether all members are known; if not, an existing file of the same structure
-     *     is better than {@code text}
+     *     is better than {@code config}
      */
-    void prepareStart(long version, String text, boolean complete) throws IOException {
+    synchronized void prepareStart(RenderedConfig config, boolean complete) throws IOException {
         // The socket may be away for a moment in the middle of a reload.
         if (pending != null && nanoTime.getAsLong() - pending.sent() < PATIENCE.toNanos()) {
             return;
         }
         pending = null;
-        boolean sameStructure = file.version() == version;
-        if (file.text().equals(text) || !complete && sameStructure || isRejected(version)) {
+        worker = 0;
+        boolean sameStructure = file.version() == config.version();
+        if (!complete && sameStructure || isRejected(config.version())) {
             return;
         }
-        clearState();
         if (!sameStructure) {
-            if (rejectIfInvalid(version, text)) {
+            if (rejectIfInvalid(config)) {
                 return;
             }
             file.keepGood();
         }
         rejected = null;
-        file.write(text);
+        write(config);
     }
 
     /**
-     * One step towards {@code text} on disk and {@code version} in the running process.
+     * Takes one step toward having {@code wanted} on disk and in the running process.
      *
-     * @param loaded the version that the worker behind {@code session} names; 0 for none
+     * @param running the structure that HAProxy runs, with the current servers, to keep on disk
+     *     while {@code wanted} is rejected; null if it is not known
+     * @param loaded the version that the worker behind {@code session} reports; 0 for none
      */
-    void step(long version, String text, long loaded, Session session) throws IOException {
+    synchronized void step(
+            RenderedConfig wanted, @Nullable RenderedConfig running, long loaded, Session session)
+            throws IOException {
+        long pid = session.info("Pid");
+        if (worker != 0 && worker != pid) {
+            // After any reload, the old worker needs time to hand over its stick tables.
+            lastReload = nanoTime.getAsLong();
+        }
+        worker = pid;
         if (pending != null && master != null) {
-            verify(master, pending, loaded, session);
-        } else if (loaded == version) {
+            verify(master, pending, loaded);
+        } else if (loaded == wanted.version()) {
             rejected = null;
-            clearState();
-            file.write(text);
-        } else if (!isRejected(version)
-                && nanoTime.getAsLong() - lastReload >= APART.toNanos()
-                && !rejectIfInvalid(version, text)) {
-            if (file.version() == loaded) {
-                file.keepGood();
+            write(wanted);
+        } else if (isRejected(wanted.version())) {
+            if (running != null && running.version() == loaded && file.version() == loaded) {
+                write(running);
             }
-            begin(version, text, session);
+        } else if (validated != wanted.version()) {
+            // The reload is left to the next step, which has the servers as they are by then.
+            validated = rejectIfInvalid(wanted) ? 0 : wanted.version();
+        } else if (nanoTime.getAsLong() - lastReload >= APART.toNanos()) {
+            begin(wanted, loaded);
         }
     }
 
-    private void begin(long version, String text, Session session) throws IOException {
-        if (master == null) {
-            file.write(text);
+    private void write(RenderedConfig config) throws IOException {
+        stateFiles.write(config);
+        file.write(config.text());
+    }
+
+    private void begin(RenderedConfig config, long loaded) throws IOException {
+        Master.Processes processes = master == null ? null : master.look();
+        if (processes != null && processes.isReplacing(worker)) {
+            return;
+        }
+        validated = 0;
+        if (file.version() == loaded) {
+            file.keepGood();
+        }
+        write(config);
+        long version = config.version();
+        if (master == null || processes == null) {
             reject(
                     version,
                     "HAProxy has to be reloaded by hand to read %s, since haproxy.master_socket is not set"
@@ -158,13 +186,9 @@ public final class Reloader {
                     REJECTED);
             return;
         }
-        int failedBefore = master.look().failed();
-        file.write(text);
-        String state = LEFT.matcher(session.send("show servers state")).replaceAll("");
-        AtomicFile.write(stateFile, state + "\n", file.path());
         LOG.info("reloading HAProxy config_version={}", version);
         long now = nanoTime.getAsLong();
-        send(master, new Pending(version, failedBefore, now, now, PATIENCE, 0));
+        send(master, new Pending(version, processes.failed(), now, now, PATIENCE, 0));
     }
 
     /** Requests a reload, also once more. */
@@ -186,8 +210,7 @@ public final class Reloader {
                         reload.tries() + 1);
     }
 
-    private void verify(Master asked, Pending waiting, long loaded, Session session)
-            throws IOException {
+    private void verify(Master asked, Pending waiting, long loaded) throws IOException {
         Master.Processes seen = null;
         try {
             seen = asked.look();
@@ -195,13 +218,10 @@ public final class Reloader {
             LOG.debug("the master does not answer yet: {}", e.toString());
         }
         long now = nanoTime.getAsLong();
-        if (seen != null
-                && loaded == waiting.version()
-                && seen.workers().contains(session.info("Pid"))) {
+        if (seen != null && loaded == waiting.version() && seen.workers().contains(worker)) {
             pending = null;
-            reloads++;
+            reloads.incrementAndGet();
             lastReload = now;
-            clearState();
             Duration took = Duration.ofNanos(now - waiting.begun()).truncatedTo(ChronoUnit.MILLIS);
             LOG.info("HAProxy runs config_version={} after {}", loaded, GoDuration.format(took));
         } else if (seen != null && seen.failed() > waiting.failedBefore()) {
@@ -212,7 +232,8 @@ public final class Reloader {
                     "HAProxy could not load the configuration: " + asked.whyNotLoaded(),
                     afterFailedLoad());
         } else if (now - waiting.sent()
-                < (seen == null ? LONGEST_LOAD : waiting.patience()).toNanos()) {
+                < (seen == null || seen.isReplacing(worker) ? LONGEST_LOAD : waiting.patience())
+                        .toNanos()) {
             return;
         } else if (waiting.tries() == MOST_TRIES) {
             pending = null;
@@ -228,14 +249,15 @@ public final class Reloader {
         }
     }
 
-    private boolean rejectIfInvalid(long version, String text) throws IOException {
+    private boolean rejectIfInvalid(RenderedConfig config) throws IOException {
+        stateFiles.write(config);
         // HAProxy would end at its next start, and "haproxy -c" does not look.
         String problem =
                 Files.isDirectory(socketFolder)
-                        ? file.validate(text)
+                        ? file.validate(config.text())
                         : "haproxy.socket: there is no directory " + socketFolder;
         if (problem != null) {
-            reject(version, problem, REJECTED);
+            reject(config.version(), problem, REJECTED);
         }
         return problem != null;
     }
@@ -245,10 +267,11 @@ public final class Reloader {
      * accepts no connection on any other.
      */
     private Duration afterFailedLoad() {
-        if (rejected == null || rejected.version() != 0) {
+        Rejected last = rejected;
+        if (last == null || last.version() != 0) {
             return REJECTED;
         }
-        Duration twice = rejected.pause().multipliedBy(2);
+        Duration twice = last.pause().multipliedBy(2);
         return twice.compareTo(LONGEST_REJECTED) < 0 ? twice : LONGEST_REJECTED;
     }
 
@@ -258,16 +281,9 @@ public final class Reloader {
     }
 
     private boolean isRejected(long version) {
-        return rejected != null
-                && (rejected.version() == 0 || rejected.version() == version)
-                && nanoTime.getAsLong() - rejected.until() < 0;
-    }
-
-    /**
-     * An old state file would override the present members of the configuration at a restart of
-     * HAProxy.
-     */
-    private void clearState() throws IOException {
-        AtomicFile.write(stateFile, NO_STATE, file.path());
+        Rejected last = rejected;
+        return last != null
+                && (last.version() == 0 || last.version() == version)
+                && nanoTime.getAsLong() - last.until() < 0;
     }
 }

@@ -34,6 +34,7 @@ final class Schedule {
     private final Map<String, Long> reloads = new HashMap<>();
     private long nextFull;
     private long nextServers;
+    private long nextProbe;
     private long nextCertificates;
     private long inputAt;
     private long answeredAt;
@@ -56,7 +57,9 @@ final class Schedule {
 
     /** Nanoseconds until the next look. */
     long pause() {
-        return Math.max(0, Math.min(nextFull, nextServers) - nanoTime.getAsLong());
+        long now = nanoTime.getAsLong();
+        long untilLook = Math.min(nextFull - now, nextServers - now);
+        return Math.max(0, Math.min(untilLook, nextProbe - now));
     }
 
     boolean isFullDue() {
@@ -70,6 +73,12 @@ final class Schedule {
     void lookAfter(Duration pause) {
         nextFull = after(pause);
         nextServers = nextFull;
+        nextProbe = nextFull;
+    }
+
+    /** Schedules a pass that only checks whether a reload has replaced the worker. */
+    void probeAfter(Duration pause) {
+        nextProbe = after(pause);
     }
 
     void lookAtServersAfter(Duration pause) {

@@ -3,7 +3,6 @@ package registry.haproxy.engine;
 import java.util.Optional;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
-import registry.haproxy.config.RendererConfig.CheckConfig;
 import registry.haproxy.config.RendererConfig.CheckType;
 import registry.haproxy.config.RendererConfig.ServerTls;
 import registry.haproxy.config.RendererConfig.ServiceConfig;
@@ -29,17 +28,7 @@ final class ServerLine {
         // With a backup no request has to wait until the checks have found all servers dead.
         boolean watched = service.standby() != null && service.check().type() != CheckType.NONE;
         String observe = watched ? " observe layer4 error-limit 1 on-error mark-down" : "";
-        return check(service.check()) + observe + tls(service) + more;
-    }
-
-    private static String check(CheckConfig check) {
-        if (check.type() == CheckType.NONE) {
-            return "";
-        }
-        String interval = ConfigRenderer.millis(check.interval());
-        String fast = ConfigRenderer.millis(check.fastInterval());
-        return " check inter %s fastinter %s fall %d rise %d"
-                .formatted(interval, fast, check.fall(), check.rise());
+        return observe + tls(service) + more;
     }
 
     private static String tls(ServiceConfig service) {

@@ -1,5 +1,6 @@
 package registry.haproxy.engine;
 
+import registry.haproxy.engine.CheckPolicy.Admission;
 import java.util.stream.Collectors;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -70,7 +71,17 @@ public record SlotPlan(
             }
             String options = service.dynamic() ? renderer.addedOptions(service) : "";
             Set<Endpoint> expired = desired.expired(service);
-            plans.add(of(service, options, canDelete, members.get(), expired, slots, isConnected));
+            Admission admission = renderer.check(service).admission();
+            plans.add(
+                    of(
+                            service,
+                            options,
+                            canDelete,
+                            admission,
+                            members.get(),
+                            expired,
+                            slots,
+                            isConnected));
         }
         return plans;
     }
@@ -107,6 +118,7 @@ public record SlotPlan(
             ServiceConfig service,
             String options,
             boolean canDelete,
+            Admission admission,
             List<DesiredServer> members,
             Set<Endpoint> expired,
             List<Slot> slots,
@@ -121,14 +133,20 @@ public record SlotPlan(
                         new ArrayList<>(),
                         new ArrayList<>(),
                         new ArrayList<>());
+        boolean hasUsableServer = slots.stream().anyMatch(slot -> stays(slot, wanted));
+        boolean waitsForCheck = admission.waitsForCheck(hasUsableServer);
+        boolean skipsCheck = admission == Admission.AFTER_CHECK_UNLESS_ALONE && !hasUsableServer;
         List<Slot> idle = new ArrayList<>();
         for (Slot slot : slots) {
             DesiredServer member = wanted.get(slot.endpoint());
             if (member != null && slot.equals(homes.get(slot.endpoint()))) {
-                Change change = Change.serve(service.key(), slot, member);
+                Change change = Change.serve(service.key(), slot, member, waitsForCheck);
                 boolean isOut = slot.isInService() && !member.takesRequests();
                 if (!change.commands().isEmpty()) {
                     (isOut ? plan.outs : plan.ins).add(change);
+                }
+                if (skipsCheck && slot.isAwaitingCheck() && !member.draining()) {
+                    plan.ins.add(Change.markUp(service.key(), slot));
                 }
             } else if (slot.isInService()) {
                 plan.outs.add(Change.out(service.key(), slot));
@@ -145,9 +163,12 @@ public record SlotPlan(
             }
         }
         // Unused ones first, then the one that left first: it is the least likely to come back.
+        // A slot keeps the check status of its previous address, so one without a failure is
+        // better.
         idle.sort(
-                Comparator.comparingLong(
-                        slot -> slot.isUnused() ? Long.MIN_VALUE : -slot.sinceChange()));
+                Comparator.comparingLong((Slot slot) ->
+                                slot.isUnused() ? Long.MIN_VALUE : -slot.sinceChange())
+                        .thenComparing(Slot::hasFailedCheck));
         Queue<Slot> free = new ArrayDeque<>(idle);
         Set<String> names = new HashSet<>();
         slots.forEach(slot -> names.add(slot.name()));
@@ -160,9 +181,9 @@ public record SlotPlan(
                 plan.unplaced.add(member);
             } else if (service.dynamic()) {
                 String name = Slot.name(member, names);
-                plan.ins.add(Change.add(service.key(), name, ++id, member, options));
+                plan.ins.add(Change.add(service.key(), name, ++id, member, options, waitsForCheck));
             } else {
-                plan.ins.add(Change.serve(service.key(), free.remove(), member));
+                plan.ins.add(Change.serve(service.key(), free.remove(), member, waitsForCheck));
             }
         }
         free.stream()
@@ -176,7 +197,7 @@ public record SlotPlan(
         if (!plan.ins.isEmpty()
                 && !service.singleWriter()
                 && plan.unplaced.isEmpty()
-                && slots.stream().noneMatch(slot -> stays(slot, wanted))) {
+                && !hasUsableServer) {
             // Not a moment without any: these outs wait for their successors.
             plan.ins.addAll(plan.outs);
             plan.outs.clear();

@@ -94,12 +94,12 @@ public final class StatusBoard {
     }
 
     /**
-     * Makes the report, and writes the file if it has changed.
+     * Updates the report. Returns whether it has changed.
      *
      * @param actual the slots of each backend, as HAProxy reported them last
      * @param failed as HAProxy counted them last
      */
-    void write(
+    boolean update(
             RendererConfig config,
             DesiredState desired,
             Map<String, List<Slot>> actual,
@@ -107,8 +107,7 @@ public final class StatusBoard {
             Reloader reloader,
             long wanted,
             long loaded,
-            boolean inStep)
-            throws IOException {
+            boolean inStep) {
         if (reloader.reloads() != state.path("reloads").asLong()) {
             state.put("lastReloadAt", Instant.now().toString());
         }
@@ -122,6 +121,9 @@ public final class StatusBoard {
         config.services().forEach(service -> byKey.put(service.key(), service));
         ArrayNode services = state.putArray("services");
         for (ServiceConfig service : config.services()) {
+            if (service.removed()) {
+                continue;
+            }
             List<Slot> slots = actual.getOrDefault(service.key(), List.of());
             ObjectNode row = of(service, desired.view(service), slots, failed);
             ServiceConfig last = service;
@@ -130,10 +132,16 @@ public final class StatusBoard {
             }
             services.add(row.put("backup", row.get("up").asInt() == 0 ? last.backup() : null));
         }
-        if (!state.equals(latest)) {
-            latest = state.deepCopy();
-            AtomicFile.write(file, Json.writePretty(latest));
+        if (state.equals(latest)) {
+            return false;
         }
+        latest = state.deepCopy();
+        return true;
+    }
+
+    /** Writes the latest report to the data directory. May be called from any thread. */
+    void save() throws IOException {
+        AtomicFile.write(file, Json.writePretty(latest));
     }
 
     private static boolean serves(Map<String, List<Slot>> actual, String key) {

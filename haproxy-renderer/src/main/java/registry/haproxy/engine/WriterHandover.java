@@ -81,8 +81,9 @@ final class WriterHandover {
     private static boolean closeInOldWorkers(String backend, Session current, Master master)
             throws IOException {
         Master.Processes processes = master.look();
-        boolean done = processes.workers().contains(current.info("Pid"));
-        for (long pid : processes.old()) {
+        long currentPid = current.info("Pid");
+        boolean done = !processes.isReplacing(currentPid);
+        for (long pid : processes.oldExcept(currentPid)) {
             Session worker = master.worker(pid);
             for (String stream : streams(worker, backend)) {
                 worker.send("shutdown session " + stream);

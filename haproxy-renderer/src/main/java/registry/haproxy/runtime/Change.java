@@ -45,8 +45,11 @@ public record Change(String what, List<Command> commands) {
     /**
      * Has a slot serve a member with its weight and state; no commands if it does so already. Where
      * an agent decides on both, only draining is above it.
+     *
+     * @param waitsForCheck whether a server that enters service stays down until its check passes
      */
-    public static Change serve(String backend, Slot slot, DesiredServer wanted) {
+    public static Change serve(
+            String backend, Slot slot, DesiredServer wanted, boolean waitsForCheck) {
         String server = server(backend, slot);
         List<Command> commands = new ArrayList<>();
         if (!slot.endpoint().equals(wanted.endpoint())) {
@@ -55,6 +58,10 @@ public record Change(String what, List<Command> commands) {
         // It counts for nothing while the server drains, and a static algorithm may refuse it.
         if (slot.weight() != wanted.weight() && !wanted.draining() && !slot.hasAgent()) {
             commands.add(set(server, "weight " + wanted.weight()));
+        }
+        boolean leavesDrain = slot.isDraining() && !wanted.draining() && !slot.isAgentEnabled();
+        if (waitsForCheck && (!slot.isInService() || leavesDrain)) {
+            commands.addAll(markDown(server));
         }
         boolean led = slot.hasAgent() && !wanted.draining();
         if (!slot.isInService()
@@ -78,9 +85,15 @@ public record Change(String what, List<Command> commands) {
      *
      * @param name without the backend's
      * @param options with a blank before each
+     * @param waitsForCheck whether the server stays down until its check passes
      */
     public static Change add(
-            String backend, String name, int id, DesiredServer wanted, String options) {
+            String backend,
+            String name,
+            int id,
+            DesiredServer wanted,
+            String options,
+            boolean waitsForCheck) {
         String server = backend + "/" + name;
         List<Command> commands = new ArrayList<>();
         String add =
@@ -90,12 +103,30 @@ public record Change(String what, List<Command> commands) {
         if (options.matches(".* check( .*)?")) {
             commands.add(new Command("enable health " + server, NOTHING));
         }
+        if (waitsForCheck) {
+            commands.addAll(markDown(server));
+        }
         if (options.contains(" agent-check")) {
             commands.add(new Command("enable agent " + server, NOTHING));
         }
         commands.add(set(server, wanted.draining() ? "state drain" : "state ready"));
         return new Change(
                 "add %s %s %s".formatted(server, wanted.endpoint(), wanted.name()), commands);
+    }
+
+    /** Lets a server receive traffic before its first check has passed. */
+    public static Change markUp(String backend, Slot slot) {
+        String server = server(backend, slot);
+        return new Change(
+                "up " + server + " " + slot.endpoint(), List.of(set(server, "health up")));
+    }
+
+    /**
+     * HAProxy ignores "health down" in maintenance, and marks a server as up when it leaves
+     * maintenance. Passing through the drain state keeps new connections away in between.
+     */
+    private static List<Command> markDown(String server) {
+        return List.of(set(server, "state drain"), set(server, "health down"));
     }
 
     /** Removes a server in maintenance; one that is still connected to is left for later. */

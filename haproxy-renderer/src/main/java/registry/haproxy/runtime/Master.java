@@ -1,5 +1,6 @@
 package registry.haproxy.runtime;
 
+import java.util.List;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
 import java.nio.file.Path;
@@ -32,7 +33,24 @@ public record Master(Session socket) {
      * @param workers PIDs of the current workers
      * @param old PIDs of those that a reload has left to finish their connections
      */
-    public record Processes(long pid, int failed, Set<Long> workers, Set<Long> old) {}
+    public record Processes(long pid, int failed, Set<Long> workers, Set<Long> old) {
+        /**
+         * Returns whether a reload is replacing the given worker. The master of HAProxy 3.1 and
+         * later responds during a reload and already lists the new worker; older ones do not
+         * respond.
+         */
+        public boolean isReplacing(long worker) {
+            return workers.stream().anyMatch(pid -> pid != worker);
+        }
+
+        /**
+         * Returns the old workers other than the given one. HAProxy 3.1 and later list the serving
+         * worker as old during a reload, and after a reload has failed.
+         */
+        public List<Long> oldExcept(long worker) {
+            return old.stream().filter(pid -> pid != worker).toList();
+        }
+    }
 
     /** The master behind a socket; null for none. */
     public static @Nullable Master of(@Nullable Path socket) {

@@ -1,16 +1,12 @@
 package registry.haproxy.runtime;
 
 import java.io.IOException;
-import java.net.InetAddress;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
-import registry.haproxy.config.Printable;
 
 /**
  * A server of a backend as the running HAProxy reports it.
@@ -39,18 +35,43 @@ public record Slot(
 
     // Bits of srv_admin_state. CMAINT (4) stays set on a server that was configured "disabled", so
     // it is ignored.
-    private static final int FORCED_MAINTENANCE = 0x01;
+    public static final int FORCED_MAINTENANCE = 0x01;
+    public static final int FORCED_DRAIN = 0x08;
     private static final int RESOLUTION_MAINTENANCE = 0x20;
-    private static final int DRAIN = 0x08 | 0x10;
+    private static final int DRAIN = FORCED_DRAIN | 0x10;
     private static final int AGENT_CONFIGURED = 0x02;
     private static final int AGENT_ENABLED = 0x04;
     // L4TOUT, L6TOUT and L7TOUT of enum healthcheck_status.
     private static final Set<Integer> TIMEOUTS = Set.of(7, 10, 12);
+    // UNKNOWN, INI, L4OK, L6OK, L7OKD and PROCOK of the same enum.
+    private static final Set<Integer> NOT_FAILED = Set.of(0, 1, 6, 9, 15, 20);
+    // SRV_ST_STARTING of srv_op_state.
+    private static final int STARTING = 1;
     private static final Pattern OURS = Pattern.compile("srv[1-9][0-9]{0,4}");
 
     /** Whether it is down because it did not answer. */
     public boolean hasTimedOut() {
         return !isUp() && !isUnused() && TIMEOUTS.contains(checkStatus);
+    }
+
+    /** Returns whether the last check failed, which may have been one of a previous address. */
+    public boolean hasFailedCheck() {
+        return !NOT_FAILED.contains(checkStatus);
+    }
+
+    /** Returns whether the server is down only because it has not passed enough checks yet. */
+    public boolean isAwaitingCheck() {
+        return isInService() && !isUp() && !hasFailedCheck() && !hasAgent();
+    }
+
+    /** Returns whether the server is in its {@code slowstart} period. */
+    public boolean isWarmingUp() {
+        return operational == STARTING;
+    }
+
+    /** Returns the agent state without the transient flags that a state file must not contain. */
+    public int savedAgentState() {
+        return agent & (AGENT_CONFIGURED | AGENT_ENABLED);
     }
 
     /** What its last check met, in words; empty when that tells nothing. */
@@ -74,7 +95,7 @@ public record Slot(
     }
 
     /** Whether an agent decides on its weight and state. */
-    boolean isAgentEnabled() {
+    public boolean isAgentEnabled() {
         return hasAgent() && (agent & AGENT_ENABLED) != 0;
     }
 
@@ -115,55 +136,15 @@ public record Slot(
      * @throws IOException when that is not what it is
      */
     public static Map<String, List<Slot>> parse(String reply) throws IOException {
-        Map<String, List<Slot>> backends = new LinkedHashMap<>();
-        List<String> columns = List.of();
-        for (String line : reply.split("\n")) {
-            if (line.startsWith("# ")) {
-                columns = List.of(line.substring(2).split(" "));
-            } else if (!columns.isEmpty() && !line.isBlank()) {
-                try {
-                    var row = new Row(columns, line.split(" "));
-                    if (row.number("srv_id") >= ADDED
-                            || OURS.matcher(row.text("srv_name")).matches()) {
-                        backends.computeIfAbsent(row.text("be_name"), b -> new ArrayList<>())
-                                .add(row.slot());
-                    }
-                } catch (IndexOutOfBoundsException | NumberFormatException e) {
-                    throw new IOException("show servers state has " + Printable.quoted(line), e);
-                }
-            }
-        }
-        if (columns.isEmpty()) {
-            throw new IOException("show servers state answers " + Printable.quoted(reply));
-        }
-        return backends;
+        return ServerStateParser.parse(reply, Slot::isManaged);
     }
 
-    private record Row(List<String> columns, String[] fields) {
-        String text(String column) {
-            return fields[columns.indexOf(column)];
-        }
+    /** Like {@link #parse}, but includes the servers that the user has configured. */
+    public static Map<String, List<Slot>> parseAll(String reply) throws IOException {
+        return ServerStateParser.parse(reply, _ -> true);
+    }
 
-        int number(String column) {
-            return Integer.parseInt(text(column));
-        }
-
-        Slot slot() {
-            // A server without an address ("-") is none of ours to serve; any text that is no
-            // address counts as unused.
-            InetAddress address =
-                    Endpoint.parseAddress(text("srv_addr")).orElse(Endpoint.UNUSED.address());
-            return new Slot(
-                    number("be_id"),
-                    number("srv_id"),
-                    text("srv_name"),
-                    new Endpoint(address, number("srv_port")),
-                    number("srv_admin_state"),
-                    number("srv_op_state"),
-                    number("srv_uweight"),
-                    number("srv_time_since_last_change"),
-                    number("srv_check_status"),
-                    number("srv_agent_state"));
-        }
+    private boolean isManaged() {
+        return id >= ADDED || OURS.matcher(name).matches();
     }
 }

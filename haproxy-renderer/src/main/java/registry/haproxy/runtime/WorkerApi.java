@@ -1,5 +1,7 @@
 package registry.haproxy.runtime;
 
+import java.net.ConnectException;
+import java.nio.file.Files;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
 import java.nio.file.Path;
@@ -10,8 +12,8 @@ import registry.api.Session;
 
 /**
  * The worker by its own socket, or through the master where that is not there: its file was
- * removed, which no reload brings back, or the configuration that runs is not ours yet. Owned by
- * the engine's thread.
+ * removed, which no reload brings back, or the configuration that runs is not ours yet.
+ * Thread-safe.
  */
 public final class WorkerApi implements RuntimeApi {
     private static final Logger LOG = LoggerFactory.getLogger(WorkerApi.class);
@@ -20,7 +22,7 @@ public final class WorkerApi implements RuntimeApi {
 
     private final RuntimeApi worker;
     private final Session master;
-    private boolean isThroughMaster;
+    private volatile boolean isThroughMaster;
 
     private WorkerApi(RuntimeApi worker, Session master) {
         this.worker = worker;
@@ -31,10 +33,23 @@ public final class WorkerApi implements RuntimeApi {
      * @param masterSocket null when HAProxy has no master
      */
     public static RuntimeApi of(Path socket, @Nullable Path masterSocket) {
-        RuntimeApi worker = new UnixRuntimeApi(socket);
+        RuntimeApi worker = () -> connectDirectly(socket);
         return masterSocket == null
                 ? worker
                 : new WorkerApi(worker, new UnixRuntimeApi(masterSocket)::ask);
+    }
+
+    /** Prefers the second socket, which exists only if the configured one has too low a level. */
+    private static Session connectDirectly(Path socket) throws IOException {
+        Path alternative = AdminSocket.alternative(socket);
+        if (Files.exists(alternative)) {
+            try {
+                return new UnixRuntimeApi(alternative).connect();
+            } catch (ConnectException e) {
+                LOG.debug("ignoring stale socket: path={}", alternative);
+            }
+        }
+        return new UnixRuntimeApi(socket).connect();
     }
 
     @Override

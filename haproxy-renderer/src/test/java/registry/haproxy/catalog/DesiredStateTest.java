@@ -23,7 +23,7 @@ import registry.haproxy.config.RendererConfig.ServiceConfig;
 class DesiredStateTest {
     private static final URI AGENT = URI.create("http://127.0.0.1:8500");
     private static final HealthAnswer NONE =
-            new HealthAnswer(List.of(), Set.of(), Set.of(), List.of());
+            new HealthAnswer(List.of(), Set.of(), Set.of(), Set.of(), List.of());
     @TempDir private Path folder;
     private final HandClock clock = new HandClock();
 
@@ -43,6 +43,7 @@ class DesiredStateTest {
         var endpoint = new Endpoint(InetAddress.ofLiteral("10.0.0." + last), 80);
         return new HealthAnswer(
                 List.of(new DesiredServer(endpoint, 3, true, "n1/w" + last)),
+                Set.of(),
                 Set.of(),
                 Set.of(),
                 List.of());
@@ -190,10 +191,12 @@ class DesiredStateTest {
                         passing(1).members().getFirst(),
                         passing(2).members().getFirst(),
                         passing(3).members().getFirst());
-        state.answered(service, new HealthAnswer(all, Set.of(), Set.of(), List.of()), 7);
+        state.answered(service, new HealthAnswer(all, Set.of(), Set.of(), Set.of(), List.of()), 7);
         clock.now = clock.now.plusSeconds(11);
         state.answered(
-                service, new HealthAnswer(all.subList(0, 2), Set.of(), Set.of(), List.of()), 7);
+                service,
+                new HealthAnswer(all.subList(0, 2), Set.of(), Set.of(), Set.of(), List.of()),
+                7);
         clock.now = clock.now.plusSeconds(11);
         state.answered(service, passing(2), 7);
         assertThat(state.members(service)).contains(passing(2).members());
@@ -209,7 +212,7 @@ class DesiredStateTest {
         for (int last : lasts) {
             failing.add(passing(last).members().getFirst().endpoint());
         }
-        return new HealthAnswer(List.of(), failing, Set.of(), List.of());
+        return new HealthAnswer(List.of(), failing, Set.of(), Set.of(), List.of());
     }
 
     @Test
@@ -300,6 +303,7 @@ class DesiredStateTest {
         var endpoint = new Endpoint(InetAddress.ofLiteral("10.0.0." + last), 80);
         return new HealthAnswer(
                 List.of(new DesiredServer(endpoint, 3, false, "n1/w" + last)),
+                Set.of(),
                 Set.of(),
                 Set.of(),
                 List.of());

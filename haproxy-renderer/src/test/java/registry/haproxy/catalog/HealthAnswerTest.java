@@ -217,7 +217,7 @@ class HealthAnswerTest {
         Pattern server =
                 Pattern.compile(
                         " {4}server srv1 ([0-9.]+|\\[[0-9a-f:]+\\]):[0-9]+ id 1 weight [0-9]+"
-                                + " check inter 500ms fastinter 200ms fall 2 rise 1");
+                                + " check inter 500ms fastinter 100ms fall 5 rise 2");
         String[] pieces = {
             "10.0.0.1",
             "::1",

@@ -71,9 +71,8 @@ class InputReaderTest {
         ServiceConfig web = config.services().getFirst();
         assertThat(web.service()).isEqualTo("web");
         assertThat(web.mode()).isEqualTo(Mode.HTTP);
-        assertThat(web.check().type()).isEqualTo(CheckType.HTTP);
+        assertThat(web.check().type()).isEqualTo(CheckType.TCP);
         assertThat(web.check().expect()).isEqualTo("200-499");
-        assertThat(web.check().interval()).isEqualTo(Duration.ofMillis(500));
         assertThat(web.onEmpty()).isEqualTo(Duration.ofDays(36_500));
         assertThat(web.drain()).isEqualTo(Duration.ofSeconds(30));
         assertThat(web.weights()).isEqualTo("registration");

@@ -213,12 +213,12 @@ class ConfigRendererTest {
                 .containsOnlyOnce("maxconn")
                 .containsOnlyOnce("stats socket")
                 .containsOnlyOnce("stats timeout")
-                .contains("    server-state-file-name /s\n", "    server srv1 10.0.0.1:80 ");
+                .contains("    server-state-file-name /s.", "    server srv1 10.0.0.1:80 ");
         assertThat(new ConfigFile(config.haproxy()).validate(text)).isNull();
         assertThat(global("maxconn 10")).containsOnlyOnce("maxconn");
         assertThat(global("stats socket /run/haproxy/admin.sock mode 660"))
                 .as("without the level that changes need")
-                .contains("stats socket /run/haproxy/admin.sock mode 600 level admin");
+                .contains("stats socket /run/haproxy/admin.sock.admin mode 600 level admin");
     }
 
     /** As Red Hat's unit starts it, with one file for all that comes from the registry. */
@@ -310,7 +310,9 @@ class ConfigRendererTest {
         Path file =
                 Files.writeString(
                         folder.resolve("all.cfg"),
-                        text.replace(config.haproxy().stateFile().toString(), state.toString()));
+                        StateFiles.paths(config.haproxy())
+                                .matcher(text)
+                                .replaceAll(state.toString()));
         Process strict =
                 new ProcessBuilder(RealHaproxy.binary(), "-dW", "-W", "-c", "-f", file.toString())
                         .redirectErrorStream(true)

@@ -1,5 +1,6 @@
 package registry.haproxy.engine;
 
+import org.junit.jupiter.api.AfterEach;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -54,6 +55,11 @@ class EngineTest {
                         new Notifier(Map.of(), 0, warning -> {}));
     }
 
+    @AfterEach
+    void finishWrites() throws InterruptedException {
+        engine.finishWrites();
+    }
+
     private RendererConfig input(String more) {
         String text =
                 """
@@ -83,7 +89,8 @@ class EngineTest {
                         .filter(s -> s.key().equals(key))
                         .findFirst()
                         .orElseThrow();
-        desired.answered(service, new HealthAnswer(members, Set.of(), Set.of(), List.of()), 1);
+        desired.answered(
+                service, new HealthAnswer(members, Set.of(), Set.of(), Set.of(), List.of()), 1);
     }
 
     @Test
@@ -165,8 +172,14 @@ class EngineTest {
         for (int backend = 3; backend <= 4; backend++) {
             haproxy.reply("show stat " + backend + " 4 -1", "# pxname,svname,scur\nx,srv1,1\n");
         }
-        answer("a", 1);
-        answer("b", 2);
+        for (int last = 1; last <= 2; last++) {
+            var critical = Set.of(new Endpoint(InetAddress.ofLiteral("10.0.0." + last), 80));
+            answer(config.services().get(last - 1).key(), last);
+            desired.answered(
+                    config.services().get(last - 1),
+                    new HealthAnswer(List.of(), critical, critical, Set.of(), List.of()),
+                    2);
+        }
         await().until(() -> {
             engine.pass(Set.of(), true);
             return haproxy.changes().contains("shutdown sessions server b/srv1");
@@ -184,7 +197,10 @@ class EngineTest {
         haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
         answer("a", 1);
         answer("b");
-        engine.pass(Set.of(), true);
+        await().until(() -> {
+            engine.pass(Set.of(), true);
+            return status.problem() != null;
+        });
         assertThat(Files.readString(file)).contains("server srv1 10.0.0.1:80 id 1 weight 1");
         assertThat(Files.getPosixFilePermissions(file)).isEqualTo(rights);
         assertThat(folder.resolve("haproxy.cfg.orig")).hasBinaryContent(own);
@@ -229,7 +245,7 @@ class EngineTest {
         }
         desired.answered(
                 config.services().getFirst(),
-                new HealthAnswer(members, Set.of(), Set.of(), List.of()),
+                new HealthAnswer(members, Set.of(), Set.of(), Set.of(), List.of()),
                 1);
         answer("b");
         engine.pass(Set.of(), true);

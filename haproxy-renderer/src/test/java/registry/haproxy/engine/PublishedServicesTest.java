@@ -73,7 +73,7 @@ class PublishedServicesTest {
         var server = new DesiredServer(new Endpoint(InetAddress.ofLiteral("::1"), 1), 1, false, "");
         desired.answered(
                 served.services().getFirst(),
-                new HealthAnswer(List.of(server), Set.of(), Set.of(), List.of()),
+                new HealthAnswer(List.of(server), Set.of(), Set.of(), Set.of(), List.of()),
                 1);
         // Lost by the registry, and still served.
         assertThat(list("A")).containsExactly("web:a");

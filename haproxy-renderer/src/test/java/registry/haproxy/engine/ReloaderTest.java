@@ -28,6 +28,7 @@ class ReloaderTest {
     private boolean slow;
     private boolean loading;
     private boolean failing;
+    private int listedWorker = 7;
     private Reloader reloader;
 
     @BeforeEach
@@ -58,12 +59,18 @@ class ReloaderTest {
             }
             return "";
         }
-        return "1 master 0 [failed: %d]\n7 worker 1".formatted(failing ? requested : 0);
+        return "1 master 0 [failed: %d]\n%d worker 1"
+                .formatted(failing ? requested : 0, listedWorker);
+    }
+
+    private void step(long version, String text, long loaded) throws IOException {
+        var config = new RenderedConfig(version, text, folder.resolve("state"), "1\n");
+        reloader.step(config, null, loaded, worker.connect());
     }
 
     private void stepFor(Duration time) throws IOException {
         for (long end = now + time.toNanos(); now < end; now += Duration.ofMillis(100).toNanos()) {
-            reloader.step(5, TEXT, 0, worker.connect());
+            step(5, TEXT, 0);
         }
     }
 
@@ -83,7 +90,7 @@ class ReloaderTest {
         stepFor(Duration.ofHours(1));
         assertThat(requested).isEqualTo(7);
         // Another structure would meet the same port.
-        reloader.step(6, TEXT, 0, worker.connect());
+        step(6, TEXT, 0);
         assertThat(requested).isEqualTo(7);
         reloader.forgetRejection();
         stepFor(Duration.ofSeconds(1));
@@ -96,7 +103,7 @@ class ReloaderTest {
         Files.writeString(folder.resolve("haproxy.cfg"), good);
         String next = TEXT + "# set-var proc.cfgver int(5)\n";
         while (requested < 4) {
-            reloader.step(5, next, 1, worker.connect());
+            step(5, next, 1);
             now += Duration.ofMillis(100).toNanos();
         }
         assertThat(folder.resolve("haproxy.cfg")).hasContent(next);
@@ -115,10 +122,10 @@ class ReloaderTest {
 
     @Test
     void whatSomebodyElseWroteIsKeptBesideTheFile() throws IOException {
-        reloader.step(5, TEXT, 5, worker.connect());
+        step(5, TEXT, 5);
         Path file = folder.resolve("haproxy.cfg");
         Files.writeString(file, "# by hand\n");
-        reloader.step(5, TEXT, 5, worker.connect());
+        step(5, TEXT, 5);
         assertThat(file).hasContent(TEXT);
         assertThat(folder.resolve("haproxy.cfg.edited")).hasContent("# by hand\n");
     }
@@ -129,9 +136,27 @@ class ReloaderTest {
         slow = true;
         stepFor(Duration.ofSeconds(30));
         loading = false;
-        reloader.step(5, TEXT, 5, worker.connect());
+        step(5, TEXT, 5);
         assertThat(requested).isEqualTo(1);
         assertThat(reloader.isPending()).isFalse();
         assertThat(reloader.reloads()).isEqualTo(1);
+    }
+
+    /** The master of HAProxy 3.1 and later lists the new worker while that is still loading. */
+    @Test
+    void startsNoReloadWhileAnotherIsRunning() throws IOException {
+        listedWorker = 8;
+        stepFor(Duration.ofSeconds(10));
+        assertThat(requested).isZero();
+
+        worker.reply("show info", "Pid: 8");
+        stepFor(Duration.ofSeconds(1));
+        assertThat(requested).as("while stick tables are handed over").isZero();
+        stepFor(Duration.ofSeconds(2));
+        assertThat(requested).isEqualTo(1);
+
+        listedWorker = 9;
+        stepFor(Duration.ofSeconds(30));
+        assertThat(requested).isEqualTo(1);
     }
 }

@@ -16,6 +16,7 @@ class ScheduleTest {
     @Test
     void theServersAreLookedAtMoreOftenThanAll() {
         assertThat(schedule.isFullDue()).isTrue();
+        schedule.probeAfter(Schedule.FULL);
         schedule.lookAtServersAfter(Schedule.SERVERS);
         schedule.lookAtAllAfter(Schedule.FULL);
         assertThat(schedule.pause()).isEqualTo(Schedule.SERVERS.toNanos());
@@ -30,6 +31,7 @@ class ScheduleTest {
     /** HAProxy answers nothing else while it lists its servers. */
     @Test
     void looksThatTakeLongAreFurtherApart() {
+        schedule.probeAfter(Duration.ofHours(1));
         schedule.looked(Duration.ofMillis(30).toNanos());
         schedule.lookAtServersAfter(Schedule.SERVERS);
         schedule.lookAtAllAfter(Schedule.FULL);

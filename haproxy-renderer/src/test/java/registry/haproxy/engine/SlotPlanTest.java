@@ -1,5 +1,6 @@
 package registry.haproxy.engine;
 
+import registry.haproxy.engine.CheckPolicy.Admission;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.net.InetAddress;
@@ -56,6 +57,7 @@ class SlotPlanTest {
                 SLOTS,
                 "",
                 true,
+                Admission.IMMEDIATE,
                 members,
                 Set.of(endpoint(200)),
                 slots,
@@ -68,6 +70,7 @@ class SlotPlanTest {
                 DYNAMIC,
                 " check inter 500ms",
                 true,
+                Admission.IMMEDIATE,
                 members,
                 Set.of(),
                 slots,

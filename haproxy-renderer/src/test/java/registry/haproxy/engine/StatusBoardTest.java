@@ -69,6 +69,7 @@ class StatusBoardTest {
                         servers,
                         Set.of(),
                         Set.of(),
+                        Set.of(),
                         List.of(new SkippedInstance("n0/web", "no address")));
         desired.answered(config.services().getFirst(), answer, 1);
         ServiceConfig web = config.services().getFirst();

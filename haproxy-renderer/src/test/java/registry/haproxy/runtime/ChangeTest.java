@@ -44,7 +44,8 @@ class ChangeTest {
                         0);
         var haproxy =
                 new RecordingRuntimeApi().reply("set server web/srv1 addr 10.0.0.2 port 80", reply);
-        Change change = Change.serve("web", slot, new DesiredServer(endpoint, 1, false, "n/x"));
+        Change change =
+                Change.serve("web", slot, new DesiredServer(endpoint, 1, false, "n/x"), false);
         assertThat(change.apply(haproxy.connect()) == null).isEqualTo(taken);
     }
 }

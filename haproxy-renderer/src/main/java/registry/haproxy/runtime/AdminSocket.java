@@ -1,0 +1,63 @@
+package registry.haproxy.runtime;
+
+import java.io.IOException;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Chooses the socket through which servers are changed, which needs {@code level admin}.
+ *
+ * <p>The user's configuration may bind the configured socket at a lower level, as Red Hat's does.
+ * Raising that level would give every reader of the statistics full control, and of two lines for
+ * the same path either may win. So that line stays as it is, and a second socket is used.
+ */
+public final class AdminSocket {
+    private AdminSocket() {}
+
+    /** Returns the path of the second socket. */
+    public static Path alternative(Path socket) {
+        return Path.of(socket + ".admin");
+    }
+
+    /**
+     * Returns the socket that must be added to the configuration, or empty if it is already there.
+     *
+     * @param globalLines the user's global directives, with single spaces between words
+     */
+    public static Optional<Path> missing(Path socket, List<String> globalLines) {
+        List<String> lines = globalLines.stream().filter(line -> binds(line, socket)).toList();
+        if (lines.isEmpty()) {
+            return Optional.of(socket);
+        }
+        return lines.stream().allMatch(line -> line.matches(".* level admin(?!.* level )( .*)?"))
+                ? Optional.empty()
+                : Optional.of(alternative(socket));
+    }
+
+    private static boolean binds(String line, Path socket) {
+        String[] words = line.split(" ");
+        if (words.length < 3 || !line.startsWith("stats socket ")) {
+            return false;
+        }
+        String path = words[2].replaceAll("[\"']", "").replaceFirst("^unix@", "");
+        try {
+            return resolveLinks(Path.of(path)).equals(resolveLinks(socket));
+        } catch (InvalidPathException e) {
+            return false;
+        }
+    }
+
+    /** Resolves links in the directory, such as /var/run. The socket itself may not exist yet. */
+    private static Path resolveLinks(Path socket) {
+        Path directory = socket.getParent();
+        try {
+            return directory == null
+                    ? socket
+                    : directory.toRealPath().resolve(socket.getFileName());
+        } catch (IOException e) {
+            return socket;
+        }
+    }
+}

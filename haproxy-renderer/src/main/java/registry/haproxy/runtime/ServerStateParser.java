@@ -1,0 +1,98 @@
+package registry.haproxy.runtime;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.config.Printable;
+
+/**
+ * Parses the output of {@code show servers state}. It runs several times a second on thousands of
+ * rows, so fields are read in place instead of being split into strings.
+ */
+final class ServerStateParser {
+    private final String reply;
+    private final Map<String, Integer> columns = new HashMap<>();
+    private final Map<String, InetAddress> addresses = new HashMap<>();
+
+    /** The offset of each field of the current row, followed by the offset after the row. */
+    private int[] offsets = {};
+
+    private ServerStateParser(String reply) {
+        this.reply = reply;
+    }
+
+    static Map<String, List<Slot>> parse(String reply, Predicate<Slot> filter) throws IOException {
+        return new ServerStateParser(reply).parse(filter);
+    }
+
+    private Map<String, List<Slot>> parse(Predicate<Slot> filter) throws IOException {
+        Map<String, List<Slot>> backends = new LinkedHashMap<>();
+        for (int start = 0, end; start < reply.length(); start = end + 1) {
+            end = reply.indexOf('\n', start);
+            end = end < 0 ? reply.length() : end;
+            if (reply.startsWith("# ", start)) {
+                readHeader(reply.substring(start + 2, end));
+            } else if (!columns.isEmpty() && end > start) {
+                try {
+                    Slot slot = readRow(start, end);
+                    if (filter.test(slot)) {
+                        backends.computeIfAbsent(text("be_name"), _ -> new ArrayList<>()).add(slot);
+                    }
+                } catch (IndexOutOfBoundsException | NumberFormatException e) {
+                    String row = Printable.quoted(reply.substring(start, end));
+                    throw new IOException("show servers state has " + row, e);
+                }
+            }
+        }
+        if (columns.isEmpty()) {
+            throw new IOException("show servers state answers " + Printable.quoted(reply));
+        }
+        return backends;
+    }
+
+    private void readHeader(String header) {
+        List<String> names = List.of(header.split(" "));
+        names.forEach(name -> columns.put(name, names.indexOf(name)));
+        offsets = new int[names.size() + 1];
+    }
+
+    private Slot readRow(int start, int end) {
+        offsets[0] = start;
+        for (int field = 1; field < offsets.length; field++) {
+            int space = reply.indexOf(' ', Math.min(offsets[field - 1], end), end);
+            offsets[field] = (space < 0 ? end : space) + 1;
+        }
+        // A server without an address ("-") counts as unused.
+        InetAddress address =
+                addresses.computeIfAbsent(
+                        text("srv_addr"),
+                        text -> Endpoint.parseAddress(text).orElse(Endpoint.UNUSED.address()));
+        return new Slot(
+                number("be_id"),
+                number("srv_id"),
+                text("srv_name"),
+                new Endpoint(address, number("srv_port")),
+                number("srv_admin_state"),
+                number("srv_op_state"),
+                number("srv_uweight"),
+                number("srv_time_since_last_change"),
+                number("srv_check_status"),
+                number("srv_agent_state"));
+    }
+
+    private String text(String column) {
+        int field = columns.getOrDefault(column, -1);
+        return reply.substring(offsets[field], offsets[field + 1] - 1);
+    }
+
+    private int number(String column) {
+        int field = columns.getOrDefault(column, -1);
+        return Integer.parseInt(reply, offsets[field], offsets[field + 1] - 1, 10);
+    }
+}

@@ -1,0 +1,182 @@
+package registry.haproxy;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** HAProxy's own checks: a slow instance stays in service, and an unchecked one does not enter. */
+final class HealthCheckTest extends CompanionSite {
+    /** A stalled check of this service stays in progress for the rest of the test. */
+    private String service(String more) {
+        return "web: {bind: '127.0.0.1:%d', check: {path: /health, timeout: 1h}, %s}"
+                .formatted(frontend, more);
+    }
+
+    private void assertOnlyServedBy(String name) throws IOException {
+        for (int request = 0; request < 8; request++) {
+            assertThat(answer(frontend, "x", "/")).endsWith(name);
+        }
+    }
+
+    @Test
+    void defaultCheckSendsNoRequest() throws Exception {
+        try (var one = new BackendServer("one")) {
+            registry.put("web", "w1", "127.0.0.1", one.port());
+            start("web: {bind: '127.0.0.1:%d'}".formatted(frontend));
+            awaitServer(one.port(), slot -> slot.checkStatus() > 1);
+            assertThat(one.requests()).isZero();
+            assertOnlyServedBy("one");
+        }
+    }
+
+    @Test
+    void cutsRequestOnlyWhenCheckTimesOutAndInstanceIsCritical() throws Exception {
+        try (var busy = new BackendServer("busy")) {
+            registry.put("web", "w1", "127.0.0.1", busy.port());
+            start(
+                    configWith(
+                            "timeout: {connect: 900ms}",
+                            web("drain: 10m")
+                                    .replace("/health", "/health, timeout: 300ms, fall: 2")));
+            awaitServer(busy.port(), slot -> slot.isUp());
+            CompletableFuture<String> response = askSlow();
+            await().atMost(15, SECONDS).until(() -> busy.requests() == 1);
+            busy.stallChecks();
+            awaitServer(busy.port(), slot -> slot.hasTimedOut() && slot.sinceChange() >= 2);
+            registry.putWithCheck("web", "w1", busy.port(), "c", "warning");
+            awaitServer(busy.port(), slot -> slot.sinceChange() >= 3);
+            assertThat(response).isNotDone();
+            registry.putWithCheck("web", "w1", busy.port(), "c", "critical");
+            assertThat(response.get(15, SECONDS)).doesNotStartWith("HTTP/1.1 200");
+        }
+    }
+
+    /** With one slot, the replica is added by a reload. */
+    @ParameterizedTest
+    @ValueSource(strings = {"mode: tcp", "servers: dynamic", "mode: tcp, slots: 1"})
+    void newInstanceGetsNoTrafficUntilItsCheckPasses(String settings) throws Exception {
+        try (var primary = new BackendServer("primary");
+                var replica = new BackendServer("replica")) {
+            registry.put("web", "w1", "127.0.0.1", primary.port());
+            start(service(settings));
+            awaitServer(primary.port(), slot -> slot.isUp());
+            replica.stallChecks();
+            registry.put("web", "w2", "127.0.0.1", replica.port());
+            await().atMost(15, SECONDS).until(() -> replica.checks() > 0);
+            assertOnlyServedBy("primary");
+            replica.release();
+            await().atMost(15, SECONDS).until(() -> answer(frontend, "x", "/").endsWith("replica"));
+        }
+    }
+
+    @Test
+    void instanceThatReturnsFromMaintenanceWaitsForItsCheck() throws Exception {
+        try (var primary = new BackendServer("primary");
+                var other = new BackendServer("other")) {
+            registry.put("web", "w1", "127.0.0.1", primary.port());
+            registry.put("web", "w2", "127.0.0.1", other.port());
+            start(service("mode: tcp"));
+            awaitServer(primary.port(), slot -> slot.isUp());
+            registry.putWithCheck("web", "w2", other.port(), "_node_maintenance", "critical");
+            awaitServer(other.port(), slot -> slot.isDraining() && slot.isUp());
+            other.stallChecks();
+            registry.put("web", "w2", "127.0.0.1", other.port());
+            awaitServer(other.port(), slot -> !slot.isDraining());
+            assertOnlyServedBy("primary");
+        }
+    }
+
+    @Test
+    void uncheckedHttpInstanceServesWhenNoOtherInstanceIsUsable() throws Exception {
+        try (var one = new BackendServer("one");
+                var two = new BackendServer("two")) {
+            one.stallChecks();
+            two.stallChecks();
+            start(service("mode: http"));
+            await().atMost(15, SECONDS).until(() -> loaded() > 0);
+            registry.put("web", "w1", "127.0.0.1", one.port());
+            awaitServer(one.port(), slot -> slot.isUp());
+            registry.put("web", "w2", "127.0.0.1", two.port());
+            await().atMost(15, SECONDS).until(() -> two.checks() > 0);
+            assertOnlyServedBy("one");
+            registry.remove("web", "w1");
+            awaitServing(two.port());
+            assertOnlyServedBy("two");
+        }
+    }
+
+    @Test
+    void checkStateSurvivesOperatorReloadAndRestart() throws Exception {
+        try (var primary = new BackendServer("primary");
+                var replica = new BackendServer("replica")) {
+            replica.failChecks();
+            registry.put("web", "w1", "127.0.0.1", primary.port());
+            registry.put("web", "w2", "127.0.0.1", replica.port());
+            start(service("mode: tcp"));
+            awaitSavedState(primary.port(), slot -> slot.isUp());
+            awaitSavedState(replica.port(), slot -> slot.hasFailedCheck());
+            // From here on, only saved state can tell the two apart.
+            primary.stallChecks();
+            replica.stallChecks();
+            reload();
+            assertOnlyServedBy("primary");
+
+            renderer.close();
+            start(service("mode: tcp"));
+            await().atMost(15, SECONDS).until(() -> loaded() > 0);
+            assertOnlyServedBy("primary");
+        }
+    }
+
+    @Test
+    void slowStartSurvivesReloads() throws Exception {
+        try (var warm = new BackendServer("warm");
+                var cold = new BackendServer("cold")) {
+            String service = "web: {bind: '127.0.0.1:%d', server_options: slowstart 1h}";
+            registry.put("web", "w1", "127.0.0.1", warm.port());
+            start(service.formatted(frontend));
+            awaitServing(warm.port());
+            registry.put("web", "w2", "127.0.0.1", cold.port());
+            awaitSavedState(cold.port(), slot -> slot.isWarmingUp());
+            reload();
+            assertThat(server(cold.port()).isWarmingUp()).isTrue();
+            assertThat(server(warm.port()).isWarmingUp()).isFalse();
+        }
+    }
+
+    /** A reload can read haproxy.cfg before a change and its state file after the change. */
+    @Test
+    void savedStateNeverChangesTheAddressOfAServer() throws Exception {
+        registry.put("web", "w1", "127.0.0.1", 20001);
+        start(web("slots: 1"));
+        awaitSavedState(20001, _ -> true);
+        String earlier = file();
+        registry.put("web", "w1", "127.0.0.1", 20002);
+        awaitSavedState(20002, _ -> true);
+        renderer.abandon();
+        reload();
+        assertThat(serving("web")).containsExactly(20002);
+        Files.writeString(folder.resolve("haproxy.cfg"), earlier);
+        reload();
+        assertThat(serving("web")).containsExactly(20001);
+    }
+
+    @Test
+    void filesFollowTheRegistryWhileANewConfigurationIsRejected() throws Exception {
+        registry.put("web", "w1", "127.0.0.1", 20001);
+        start(web(""));
+        await().atMost(15, SECONDS).until(() -> status().contains("\"inStep\": true"));
+        renderer.replace(config(web("backend: [unknown-keyword]")));
+        await().atMost(15, SECONDS).until(() -> status().contains("unknown keyword"));
+        registry.put("web", "w1", "127.0.0.1", 20002);
+        awaitSavedState(20002, _ -> true);
+        assertThat(file()).contains(":20002 id").doesNotContain(":20001 id", "unknown-keyword");
+    }
+}

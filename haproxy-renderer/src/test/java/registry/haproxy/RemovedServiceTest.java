@@ -1,0 +1,78 @@
+package registry.haproxy;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.net.Socket;
+import java.nio.file.Files;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Replacing or renaming a service does not fail the clients of the old one. */
+final class RemovedServiceTest extends CompanionSite {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void clientsOfAReplacedServiceFinishTheirRequests(boolean byRestart) throws Exception {
+        String service = "%s: {route: {frontend: entrance}, drain: 10m}";
+        try (var blue = new BackendServer("blue");
+                var green = new BackendServer("green")) {
+            registry.put("blue", "b", "127.0.0.1", blue.port());
+            registry.put("green", "g", "127.0.0.1", green.port());
+            start(service.formatted("blue"));
+            await().atMost(15, SECONDS).until(() -> status().contains("\"inStep\": true"));
+            try (Socket idle = connect()) {
+                assertThat(request(idle, "/", "")).endsWith("blue");
+                CompletableFuture<String> running = askSlow();
+                await().atMost(15, SECONDS).until(() -> blue.requests() == 2);
+                if (byRestart) {
+                    renderer.abandon();
+                    start(service.formatted("green"));
+                } else {
+                    renderer.replace(config(service.formatted("green")));
+                }
+                await().atMost(15, SECONDS).until(() -> status().contains("\"reloads\": 1"));
+                assertThat(answer(frontend, "x", "/")).endsWith("green");
+                assertThat(request(idle, "/", "")).startsWith("HTTP/1.1 200").endsWith("blue");
+                blue.release();
+                assertThat(running.get(15, SECONDS)).endsWith("blue");
+                assertThat(status()).doesNotContain("\"blue\"");
+            }
+        }
+    }
+
+    @Test
+    void renamedServiceKeepsItsCheckStateAndTheOldBackendIsDroppedAfterDrain() throws Exception {
+        String service =
+                "%s: {service: db, mode: tcp, bind: '127.0.0.1:%d', drain: 1s, check: {path: /health, timeout: 1h}}";
+        try (var one = new BackendServer("one")) {
+            registry.put("db", "d1", "127.0.0.1", one.port());
+            start(service.formatted("web", frontend));
+            awaitSavedState(one.port(), slot -> slot.isUp());
+            one.stallChecks();
+            try (Socket client = connect()) {
+                assertThat(request(client, "/", "")).endsWith("one");
+                renderer.replace(config(service.formatted("renamed", frontend)));
+                await().atMost(15, SECONDS).until(() -> serving("renamed").contains(one.port()));
+                assertThat(answer(frontend, "x", "/")).endsWith("one");
+                assertThat(client.getInputStream().read()).isNegative();
+            }
+            one.release();
+            await().atMost(30, SECONDS).until(() -> !file().contains("backend web"));
+        }
+    }
+
+    @Test
+    void removedBackendThatHaproxyRejectsDoesNotBlockTheNewConfiguration() throws Exception {
+        TestCertificate.write(folder.resolve("both.pem"), folder.resolve("ca.pem"));
+        registry.put("old", "o1", "127.0.0.1", 20001);
+        registry.put("web", "w1", "127.0.0.1", 20002);
+        start("old: {bind: '127.0.0.1:%d', server_tls: {ca: ca.pem}}".formatted(frontend));
+        await().atMost(15, SECONDS).until(() -> serving("old").contains(20001));
+        Files.delete(folder.resolve("ca.pem"));
+        renderer.replace(config(web("")));
+        awaitServing(20002);
+    }
+}
