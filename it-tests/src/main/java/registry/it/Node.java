@@ -77,6 +77,15 @@ public final class Node {
         return agent;
     }
 
+    /** Returns whether the agent's HTTP API responds, with or without a leader. */
+    public boolean isResponding() throws InterruptedException {
+        try {
+            return client().get("/v1/agent/self", Duration.ofSeconds(5)).isOk();
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
     /** {@code kill -9}. */
     public void kill() {
         agent.kill();

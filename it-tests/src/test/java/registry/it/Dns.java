@@ -11,44 +11,71 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Asks the DNS server of an agent on this machine. */
-final class Dns {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+/** A minimal DNS client for A records. */
+public final class Dns {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final int MAX_RESPONSE_BYTES = 4096;
+    private static final int NOERROR = 0;
+    private static final int NXDOMAIN = 3;
+
+    /** An A record with its TTL in seconds. */
+    public record ARecord(String address, int ttl) {}
 
     private Dns() {}
 
-    /** The A records of a name, each with its TTL. */
+    /** Returns the A records of a name from a loopback port, each as {@code "ADDRESS TTL"}. */
     static List<String> addresses(int port, String name) throws IOException {
-        var question = new ByteArrayOutputStream();
-        var out = new DataOutputStream(question);
-        out.write(new byte[] {0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0});
+        try (var socket = new DatagramSocket()) {
+            socket.connect(InetAddress.getLoopbackAddress(), port);
+            return lookup(socket, name, TIMEOUT).stream()
+                    .map(record -> record.address() + " " + record.ttl())
+                    .toList();
+        }
+    }
+
+    /**
+     * Returns the A records of a name, or none for NXDOMAIN. The query uses EDNS, so {@code
+     * udp_answer_limit} does not apply.
+     *
+     * @param socket connected to the DNS server
+     * @throws IOException on a timeout or any other response code, such as SERVFAIL
+     */
+    public static List<ARecord> lookup(DatagramSocket socket, String name, Duration timeout)
+            throws IOException {
+        var query = new ByteArrayOutputStream();
+        var out = new DataOutputStream(query);
+        out.write(new byte[] {0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 1});
         for (String label : name.split("\\.", -1)) {
             out.writeByte(label.length());
             out.writeBytes(label);
         }
         out.write(new byte[] {0, 0, 1, 0, 1});
-        var packet = new DatagramPacket(new byte[512], 512);
-        try (var socket = new DatagramSocket()) {
-            socket.setSoTimeout((int) PATIENCE.toMillis());
-            socket.send(
-                    new DatagramPacket(
-                            question.toByteArray(),
-                            question.size(),
-                            InetAddress.getLoopbackAddress(),
-                            port));
-            socket.receive(packet);
+        int answerOffset = query.size();
+        // The OPT record (RFC 6891, section 6.1.2).
+        out.write(new byte[] {0, 0, 41});
+        out.writeShort(MAX_RESPONSE_BYTES);
+        out.write(new byte[6]);
+
+        var packet = new DatagramPacket(new byte[MAX_RESPONSE_BYTES], MAX_RESPONSE_BYTES);
+        socket.setSoTimeout((int) timeout.toMillis());
+        socket.send(new DatagramPacket(query.toByteArray(), query.size()));
+        socket.receive(packet);
+
+        ByteBuffer response = ByteBuffer.wrap(packet.getData(), 0, packet.getLength());
+        int responseCode = response.get(3) & 0xf;
+        if (responseCode != NOERROR && responseCode != NXDOMAIN) {
+            throw new IOException("DNS response code " + responseCode + " for " + name);
         }
-        ByteBuffer answer = ByteBuffer.wrap(packet.getData(), 0, packet.getLength());
-        var found = new ArrayList<String>();
-        answer.position(question.size());
-        for (int left = answer.getShort(6); left > 0; left--) {
-            // A compressed name, type and class come before.
-            answer.position(answer.position() + 6);
-            int ttl = answer.getInt();
-            var address = new byte[answer.getShort()];
-            answer.get(address);
-            found.add(InetAddress.getByAddress(address).getHostAddress() + " " + ttl);
+        var records = new ArrayList<ARecord>();
+        response.position(answerOffset);
+        for (int left = response.getShort(6); left > 0; left--) {
+            // Skip the compressed name, the type and the class.
+            response.position(response.position() + 6);
+            int ttl = response.getInt();
+            var address = new byte[response.getShort()];
+            response.get(address);
+            records.add(new ARecord(InetAddress.getByAddress(address).getHostAddress(), ttl));
         }
-        return found;
+        return records;
     }
 }

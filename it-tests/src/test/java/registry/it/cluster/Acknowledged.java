@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -37,7 +38,10 @@ final class Acknowledged extends Workload {
     private final Duration pace;
     private final AtomicLong numbers = new AtomicLong();
     private final Set<String> keys = ConcurrentHashMap.newKeySet();
-    private final Set<String> services = ConcurrentHashMap.newKeySet();
+
+    /** The agent of each registered service, by service ID. */
+    private final Map<String, URI> services = new ConcurrentHashMap<>();
+
     private final Set<String> removed = ConcurrentHashMap.newKeySet();
 
     private enum Result {
@@ -63,6 +67,11 @@ final class Acknowledged extends Workload {
         return keys.size() + services.size() + 2L * removed.size();
     }
 
+    /** Stops expecting the local services of an agent whose data directory was deleted. */
+    void forgetServicesOf(URI agent) {
+        services.values().removeIf(agent::equals);
+    }
+
     private void write(RegistryClient client, Deque<String> own) throws InterruptedException {
         long number = numbers.incrementAndGet();
         if (number % 4 != 0) {
@@ -74,7 +83,7 @@ final class Acknowledged extends Workload {
             String id = "acknowledged-" + number;
             String service = "{\"Name\":\"acknowledged\",\"ID\":\"" + id + "\"}";
             if (put(client, "/v1/agent/service/register", service) == Result.ACKNOWLEDGED) {
-                services.add(id);
+                services.put(id, client.agent());
                 own.add(id);
             }
         } else {
@@ -134,7 +143,7 @@ final class Acknowledged extends Workload {
             present.add(instance.get("ServiceID").asText());
         }
         var wrong = new ArrayList<String>();
-        services.stream()
+        services.keySet().stream()
                 .filter(id -> !present.contains(id))
                 .forEach(id -> wrong.add(id + " was acknowledged and is lost"));
         removed.stream()

@@ -76,8 +76,12 @@ abstract class Workload implements AutoCloseable {
     /** What went wrong, in words; to be asked when all is stopped, healed and ready again. */
     abstract List<String> violations() throws Exception;
 
+    /** Releases the resources of a subclass after all callers have stopped. */
+    void release() {}
+
     @Override
     public final void close() throws InterruptedException {
         stop();
+        release();
     }
 }

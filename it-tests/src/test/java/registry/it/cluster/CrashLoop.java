@@ -1,0 +1,43 @@
+package registry.it.cluster;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import registry.it.Node;
+
+/** A supervisor that keeps restarting an agent whose configuration makes every startup fail. */
+final class CrashLoop {
+    private static final Duration RESTART_DELAY = Duration.ofSeconds(1);
+
+    private final Node node;
+    private final Thread supervisor;
+
+    /** Kills the agent and starts the loop. */
+    CrashLoop(Node node) {
+        this.node = node;
+        node.kill();
+        node.agent()
+                .reconfigure(
+                        "checks",
+                        List.of(Map.of("name", "extra", "service_id", "mistyped", "ttl", "10s")));
+        supervisor = Thread.ofPlatform().daemon().name("crash-loop").start(this::supervise);
+    }
+
+    private void supervise() {
+        try {
+            while (true) {
+                node.agent().spawn().waitFor();
+                Thread.sleep(RESTART_DELAY);
+            }
+        } catch (InterruptedException stopped) {
+            node.kill();
+        }
+    }
+
+    /** Ends the loop and repairs the configuration. The agent stays stopped. */
+    void stop() throws InterruptedException {
+        supervisor.interrupt();
+        supervisor.join();
+        node.agent().reconfigure("checks", List.of());
+    }
+}

@@ -1,0 +1,258 @@
+package registry.it.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.DatagramSocket;
+import java.nio.channels.ServerSocketChannel;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import org.awaitility.core.ConditionTimeoutException;
+import registry.api.client.RegistryClient;
+import registry.it.Cluster;
+import registry.it.Dns;
+import registry.it.Node;
+import registry.it.cluster.DiscoveryChecker.Expectation;
+import registry.it.cluster.DiscoveryChecker.Query;
+import registry.it.cluster.DiscoveryChecker.Response;
+import registry.it.cluster.DiscoveryChecker.Source;
+
+/**
+ * Runs one instance of the service {@code web} on every node, queries DNS and the health API of
+ * every agent, and passes the responses to a {@link DiscoveryChecker}. An instance is a TCP
+ * listener in this JVM, so the test knows which instances are alive. Call it from the test's thread
+ * only.
+ */
+final class Discovery extends Workload {
+    private static final int PORT = 8080;
+
+    /** The value of the {@code service} configuration key that every node needs. */
+    static final Map<String, Object> SERVICE =
+            Map.of(
+                    "name",
+                    "web",
+                    "port",
+                    PORT,
+                    "check",
+                    Map.of("tcp", "127.0.0.1:" + PORT, "interval", "1s"));
+
+    /** The {@code service} value for a guest. Its address reveals it even on a reused host. */
+    static final Map<String, Object> FOREIGN_SERVICE =
+            Map.of("name", "web", "address", "192.0.2.1");
+
+    private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(3);
+    private static final Duration QUERY_INTERVAL = Duration.ofMillis(250);
+    private static final Duration MARKER_TIMEOUT = Duration.ofMinutes(3);
+    private static final ObjectMapper JSON = new ObjectMapper();
+
+    private final Cluster cluster;
+    private final Duration deadline;
+    private final DiscoveryChecker checker;
+    private final Map<Node, ServerSocketChannel> liveInstances = new HashMap<>();
+    private final List<String> markers = new ArrayList<>();
+    private final AtomicLong responses = new AtomicLong();
+    private long expectedSince;
+
+    /** See {@link DiscoveryChecker#DiscoveryChecker} for the durations. */
+    Discovery(Cluster cluster, Duration deadline, Duration ageTolerance) {
+        super(QUERY_TIMEOUT.multipliedBy(2));
+        this.cluster = cluster;
+        this.deadline = deadline;
+        checker = new DiscoveryChecker(deadline, ageTolerance);
+        for (Node node : cluster.nodes()) {
+            checker.addInstance(node.address());
+            for (Query query : Query.values()) {
+                caller(node.client().agent(), client -> query(node, client, query));
+            }
+        }
+        cluster.servers()
+                .forEach(server -> caller(server.client().agent(), Discovery::advanceIndex));
+    }
+
+    long responses() {
+        return responses.get();
+    }
+
+    /** Starts every instance that is not alive. */
+    void startInstances() {
+        cluster.nodes().forEach(node -> liveInstances.computeIfAbsent(node, Discovery::listen));
+    }
+
+    /** Stops the node's instance, as if its process had crashed. */
+    void stopInstance(Node node) {
+        try (var _ = liveInstances.remove(node)) {
+            // Closing the listener makes the TCP check fail.
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Registers a new marker instance in the cluster of this server. */
+    void addMarker(Node server) {
+        String address = "198.51.100." + (markers.size() + 1);
+        byte[] registration =
+                """
+                {"Node": "marker-%d", "Address": "%s", "Service": {"Service": "web"}}
+                """
+                        .formatted(markers.size() + 1, address)
+                        .getBytes(UTF_8);
+        checker.addInstance(address);
+        markers.add(address);
+        await().atMost(MARKER_TIMEOUT)
+                .ignoreExceptionsInstanceOf(IOException.class)
+                .until(() ->
+                        server.client()
+                                .put("/v1/catalog/register", registration, QUERY_TIMEOUT)
+                                .isOk());
+    }
+
+    /** Requires the latest marker in every response. Call it after {@link #awaitConvergence}. */
+    void requireMarker() {
+        checker.requireMarker(markers.getLast(), System.nanoTime());
+    }
+
+    /**
+     * Declares the state of the agents and restarts the deadline. All other agents are running and
+     * can reach a quorum.
+     *
+     * @param disconnected agents that are stopped or cannot reach a quorum
+     * @param unspecified agents that may be in either state
+     */
+    void expect(String fault, Collection<Node> disconnected, Collection<Node> unspecified) {
+        var agents = new TreeSet<String>();
+        var passing = new TreeSet<>(markers);
+        var either = new TreeSet<String>();
+        for (Node node : cluster.nodes()) {
+            if (unspecified.contains(node)) {
+                either.add(node.address());
+            } else if (!disconnected.contains(node)) {
+                agents.add(node.name());
+                if (liveInstances.containsKey(node)) {
+                    passing.add(node.address());
+                }
+            }
+        }
+        expectedSince = System.nanoTime();
+        checker.expect(new Expectation(fault, agents, passing, either), expectedSince);
+    }
+
+    /** See {@link DiscoveryChecker#expectNothing}. */
+    void expectNothing() {
+        checker.expectNothing();
+    }
+
+    /**
+     * Waits until all agents respond as expected, and records a violation if they do not.
+     *
+     * @return the time since {@link #expect}
+     */
+    Duration awaitConvergence() {
+        try {
+            await().pollDelay(Duration.ZERO)
+                    .pollInterval(Duration.ofMillis(50))
+                    .atMost(deadline.plus(QUERY_TIMEOUT.multipliedBy(3)))
+                    .until(checker::hasConverged);
+        } catch (ConditionTimeoutException e) {
+            checker.reportPending(System.nanoTime());
+        }
+        return Duration.ofNanos(System.nanoTime() - expectedSince);
+    }
+
+    @Override
+    List<String> violations() {
+        return checker.violations();
+    }
+
+    @Override
+    void release() {
+        cluster.nodes().forEach(this::stopInstance);
+    }
+
+    private static ServerSocketChannel listen(Node node) {
+        ServerSocketChannel listener = node.listen(PORT);
+        Thread.ofPlatform()
+                .daemon()
+                .name("instance-" + node)
+                .start(() -> {
+                    try {
+                        while (true) {
+                            listener.accept().close();
+                        }
+                    } catch (IOException closed) {
+                        // The instance was stopped.
+                    }
+                });
+        return listener;
+    }
+
+    private void query(Node node, RegistryClient client, Query query) throws InterruptedException {
+        var source = new Source(node.name(), query);
+        long sent = System.nanoTime();
+        try {
+            Response response =
+                    switch (query) {
+                        case HEALTH -> queryHealth(client, "");
+                        case STALE_HEALTH -> queryHealth(client, "&stale");
+                        case DNS -> queryDns(node);
+                    };
+            checker.onResponse(source, sent, System.nanoTime(), response);
+            responses.incrementAndGet();
+        } catch (IOException e) {
+            checker.onError(source, sent, e.toString());
+        }
+        LockSupport.parkNanos(QUERY_INTERVAL.toNanos());
+    }
+
+    private static Response queryHealth(RegistryClient client, String consistency)
+            throws IOException, InterruptedException {
+        var response = client.get("/v1/health/service/web?passing" + consistency, QUERY_TIMEOUT);
+        if (!response.isOk()) {
+            throw new IOException(response.status() + " " + response.text());
+        }
+        var passing = new TreeSet<String>();
+        for (JsonNode entry : JSON.readTree(response.body())) {
+            String address = entry.at("/Service/Address").asText();
+            passing.add(address.isEmpty() ? entry.at("/Node/Address").asText() : address);
+        }
+        long ageMillis = Long.parseLong(response.header("X-Consul-LastContact").orElse("0"));
+        return new Response(passing, response.index().orElse(0), Duration.ofMillis(ageMillis));
+    }
+
+    private static Response queryDns(Node node) throws IOException {
+        try (DatagramSocket socket = node.openDnsSocket()) {
+            Set<String> passing = new TreeSet<>();
+            Dns.lookup(socket, "web.service.consul", QUERY_TIMEOUT)
+                    .forEach(record -> passing.add(record.address()));
+            return new Response(passing, 0, Duration.ZERO);
+        }
+    }
+
+    /** Modifies an instance that never passes, so that the service's index advances steadily. */
+    private static void advanceIndex(RegistryClient client) throws InterruptedException {
+        String registration =
+                """
+                {"Node": "ticker", "Address": "203.0.113.1",
+                 "Service": {"Service": "web", "Meta": {"tick": "%d"}},
+                 "Check": {"Name": "never", "Status": "critical"}}
+                """
+                        .formatted(System.nanoTime());
+        try {
+            client.put("/v1/catalog/register", registration.getBytes(UTF_8), QUERY_TIMEOUT);
+        } catch (IOException e) {
+            // Another server advances the index.
+        }
+        LockSupport.parkNanos(QUERY_INTERVAL.multipliedBy(2).toNanos());
+    }
+}

@@ -1,0 +1,101 @@
+package registry.it.cluster;
+
+import static org.awaitility.Awaitility.await;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import registry.it.Cluster;
+import registry.it.Node;
+
+/**
+ * Starts agents of other clusters as guests on the network of the cluster under test. Each guest
+ * registers {@link Discovery#FOREIGN_SERVICE}, unless it is a former server of that cluster.
+ */
+final class OtherClusters {
+    private static final Duration TIMEOUT = Duration.ofMinutes(3);
+
+    private final Cluster cluster;
+    private final List<Node> guests = new ArrayList<>();
+    private int guestCount;
+
+    OtherClusters(Cluster cluster) {
+        this.cluster = cluster;
+    }
+
+    /** Starts a server that bootstraps a cluster of its own, and waits until it is the leader. */
+    Node startServer(String address) {
+        Node server = prepare(address, Map.of("server", true, "bootstrap_expect", 1));
+        server.restart();
+        return server;
+    }
+
+    /** Starts a client agent that joins this server, and waits until it responds. */
+    Node startClient(String address, Node server) {
+        Node client = prepare(address, Map.of("retry_join", List.of(server.address())));
+        client.spawn();
+        awaitRunning(client);
+        return client;
+    }
+
+    /**
+     * Starts a server alone, then restarts it with its data as a server of the cluster under test.
+     */
+    Node joinServerWithOwnData() {
+        Node stray = startServer(cluster.addHost());
+        stray.kill();
+        stray.agent().reconfigure("bootstrap_expect", cluster.servers().size());
+        stray.agent().reconfigure("retry_join", serverAddresses());
+        stray.spawn();
+        awaitRunning(stray);
+        return stray;
+    }
+
+    /**
+     * Starts stopped servers again with their names, addresses and data, and waits until they
+     * respond. They run as guests, so that the workloads do not send requests to them directly.
+     */
+    void startOldServers(List<Node> servers) {
+        var config =
+                Map.of(
+                        "server",
+                        true,
+                        "bootstrap_expect",
+                        cluster.servers().size(),
+                        "retry_join",
+                        serverAddresses());
+        var started = new ArrayList<Node>();
+        for (Node server : servers) {
+            Node guest = cluster.prepareGuest(server.name(), server.address(), config);
+            guests.add(guest);
+            guest.copyDataFrom(server);
+            guest.spawn();
+            started.add(guest);
+        }
+        started.forEach(OtherClusters::awaitRunning);
+    }
+
+    /** Kills all guests. */
+    void stop() {
+        guests.forEach(cluster::removeGuest);
+        guests.clear();
+    }
+
+    private Node prepare(String address, Map<String, Object> settings) {
+        var config = new HashMap<>(settings);
+        config.put("service", Discovery.FOREIGN_SERVICE);
+        Node guest = cluster.prepareGuest("guest-" + ++guestCount, address, config);
+        guests.add(guest);
+        return guest;
+    }
+
+    private List<String> serverAddresses() {
+        return cluster.servers().stream().map(Node::address).toList();
+    }
+
+    private static void awaitRunning(Node node) {
+        await().atMost(TIMEOUT).until(() -> node.isResponding() || !node.agent().isAlive());
+    }
+}

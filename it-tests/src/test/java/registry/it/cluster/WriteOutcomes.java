@@ -1,0 +1,183 @@
+package registry.it.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.net.URI;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import registry.api.client.RegistryClient;
+
+/**
+ * Verifies that the reported outcome of a write is true: an acknowledged write is in the agent's
+ * own cluster, and a rejected write is never applied.
+ *
+ * <p>Every agent sends uniquely named transactions and session creations that succeed only while a
+ * gate is open. The gate opens and closes continuously, so a delayed duplicate of a rejected write
+ * can find it open.
+ */
+final class WriteOutcomes extends Workload {
+    /** Long enough to receive the outcome of the agent's own retries. */
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
+
+    private static final Duration WRITE_INTERVAL = Duration.ofMillis(200);
+    private static final Duration GATE_INTERVAL = Duration.ofMillis(700);
+    private static final int MAX_REPORTED = 10;
+    private static final String KEY_PREFIX = "outcome/";
+    private static final List<String> REJECTIONS =
+            List.of("No cluster leader", "No known Consul servers", "is in critical state");
+    private static final ObjectMapper JSON = new ObjectMapper();
+
+    private final URI reader;
+    private final AtomicLong numbers = new AtomicLong();
+    private final Set<String> acknowledgedKeys = ConcurrentHashMap.newKeySet();
+
+    /** The error response to each rejected write, by key or session name. */
+    private final Map<String, String> rejected = new ConcurrentHashMap<>();
+
+    /** The keys and session names that were seen in the cluster. */
+    private final Set<String> applied = ConcurrentHashMap.newKeySet();
+
+    enum Outcome {
+        APPLIED,
+        REJECTED,
+        UNKNOWN;
+
+        /** Returns the outcome that an HTTP response reports. */
+        static Outcome of(int status, String body) {
+            if (status == 200) {
+                return APPLIED;
+            }
+            boolean isRejection = status != 500 || REJECTIONS.stream().anyMatch(body::contains);
+            return isRejection ? REJECTED : UNKNOWN;
+        }
+    }
+
+    WriteOutcomes(List<URI> agents) {
+        super(TIMEOUT);
+        reader = agents.getFirst();
+        for (URI agent : agents) {
+            caller(agent, this::sendTransaction);
+            caller(agent, this::createSession);
+        }
+        caller(agents.getLast(), this::cycleGate);
+    }
+
+    long rejections() {
+        return rejected.size();
+    }
+
+    private void sendTransaction(RegistryClient client) throws InterruptedException {
+        String key = KEY_PREFIX + numbers.incrementAndGet();
+        String transaction =
+                """
+                [{"KV": {"Verb": "check-not-exists", "Key": "gate-closed"}},
+                 {"KV": {"Verb": "set", "Key": "%s"}}]
+                """;
+        if (write(client, key, "/v1/txn", transaction.formatted(key)) == Outcome.APPLIED) {
+            acknowledgedKeys.add(key);
+        }
+    }
+
+    private void createSession(RegistryClient client) throws InterruptedException {
+        String name = "session-" + numbers.incrementAndGet();
+        String session =
+                """
+                {"Name": "%s", "Node": "gate", "NodeChecks": ["open"], "LockDelay": "1ms"}
+                """;
+        write(client, name, "/v1/session/create", session.formatted(name));
+    }
+
+    private Outcome write(RegistryClient client, String name, String path, String body)
+            throws InterruptedException {
+        LockSupport.parkNanos(WRITE_INTERVAL.toNanos());
+        try {
+            var response = client.put(path, body.getBytes(UTF_8), TIMEOUT);
+            Outcome outcome = Outcome.of(response.status(), response.text());
+            if (outcome == Outcome.REJECTED) {
+                rejected.put(name, response.status() + " " + response.text().strip());
+            }
+            return outcome;
+        } catch (IOException e) {
+            return Outcome.UNKNOWN;
+        }
+    }
+
+    /** Closing the gate invalidates its sessions, so they are recorded first. */
+    private void cycleGate(RegistryClient client) throws InterruptedException {
+        try {
+            setGate(client, "delete", "passing");
+            recordSessions(client);
+            setGate(client, "set", "critical");
+        } catch (IOException e) {
+            LockSupport.parkNanos(GATE_INTERVAL.toNanos());
+        }
+    }
+
+    private static void setGate(RegistryClient client, String verb, String status)
+            throws IOException, InterruptedException {
+        String transaction =
+                """
+                [{"KV": {"Verb": "%s", "Key": "gate-closed"}},
+                 {"Node": {"Verb": "set", "Node": {"Node": "gate", "Address": "203.0.113.2"}}},
+                 {"Check": {"Verb": "set",
+                            "Check": {"Node": "gate", "CheckID": "open", "Name": "open", "Status": "%s"}}}]
+                """;
+        client.put("/v1/txn", transaction.formatted(verb, status).getBytes(UTF_8), TIMEOUT);
+        LockSupport.parkNanos(GATE_INTERVAL.toNanos());
+    }
+
+    private void recordSessions(RegistryClient client) throws IOException, InterruptedException {
+        read(client, "/v1/session/node/gate?consistent")
+                .forEach(session -> applied.add(session.get("Name").asText()));
+    }
+
+    private static JsonNode read(RegistryClient client, String path)
+            throws IOException, InterruptedException {
+        var response = client.get(path, TIMEOUT);
+        if (response.status() == 404) {
+            return JSON.createArrayNode();
+        }
+        if (!response.isOk()) {
+            throw new IOException(path + ": " + response.status() + " " + response.text());
+        }
+        return JSON.readTree(response.body());
+    }
+
+    @Override
+    List<String> violations() throws Exception {
+        try (var client = new RegistryClient(reader, token())) {
+            recordSessions(client);
+            read(client, "/v1/kv/" + KEY_PREFIX + "?keys&consistent")
+                    .forEach(key -> applied.add(key.asText()));
+        }
+        return violations(acknowledgedKeys, rejected, applied);
+    }
+
+    static List<String> violations(
+            Set<String> acknowledged, Map<String, String> rejected, Set<String> applied) {
+        var violations = new ArrayList<String>();
+        acknowledged.stream()
+                .filter(name -> !applied.contains(name))
+                .limit(MAX_REPORTED)
+                .forEach(name ->
+                        violations.add(name + " was acknowledged but is not in the cluster"));
+        rejected.keySet().stream()
+                .filter(applied::contains)
+                .limit(MAX_REPORTED)
+                .forEach(name ->
+                        violations.add(
+                                name
+                                        + " was applied after it was rejected with "
+                                        + rejected.get(name)));
+        return violations;
+    }
+}
