@@ -114,6 +114,11 @@ public final class Agent implements AgentControl, AutoCloseable {
             if (gracefully) {
                 agent.leaveCluster();
             }
+            // SIGTERM also makes a client agent leave, but an ordinary restart must keep its
+            // cluster.
+            if (gracefully && !shutdown.isBySignal()) {
+                agent.cluster.forgetCluster();
+            }
             shutdown.answerRequests();
             log.info("stopping: graceful={}", gracefully);
             return gracefully || shutdown.isBySignal() ? 0 : 1;

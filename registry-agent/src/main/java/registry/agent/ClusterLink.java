@@ -5,6 +5,7 @@ import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -14,6 +15,7 @@ import registry.agent.metrics.MeteredServers;
 import registry.agent.metrics.Metrics;
 import registry.agent.metrics.RaftMetrics;
 import registry.agent.rpc.AnyDatacenter;
+import registry.agent.rpc.ClusterBinding;
 import registry.agent.rpc.ListedDatacenters;
 import registry.agent.rpc.RpcClient;
 import registry.agent.rpc.WanAddresses;
@@ -54,6 +56,9 @@ final class ClusterLink {
 
     private final Router router;
 
+    /** Null on a server, whose cluster ID is part of its Raft state. */
+    private final @Nullable ClusterBinding binding;
+
     /**
      * Joins the cluster, and on a server opens the port on which other nodes call it.
      *
@@ -71,16 +76,26 @@ final class ClusterLink {
         members = new AnnouncedMembers(membership, data.tokens.nodeSecret());
         members.publish(new TreeMap<>());
         RaftDisk disk = data.disk;
-        var transport =
-                closer.own(
-                        new Transport(
-                                disk == null ? () -> "" : disk::clusterId, tls, data.keyring));
         if (disk == null) {
             server = null;
             datacenters = null;
-            router = closer.own(new RpcClient(membership, transport, data.node.id()));
+            var selected =
+                    closer.own(
+                            new ClusterBinding(
+                                    data.directory.kept(ClusterBinding.FILE),
+                                    membership,
+                                    config.node().datacenter(),
+                                    data.node.id(),
+                                    tls,
+                                    data.keyring));
+            selected.onChange(
+                    () -> members.announce(Map.of(Members.CLUSTER_ID, selected.clusterId())));
+            binding = selected;
+            router = closer.own(new RpcClient(membership, selected, data.node.id()));
             return;
         }
+        binding = null;
+        var transport = closer.own(new Transport(disk::clusterId, tls, data.keyring));
         server = closer.own(server(data, disk, transport, members, metrics));
         datacenters =
                 config.wan().servers().isEmpty()
@@ -151,6 +166,13 @@ final class ClusterLink {
                 data.node.id(),
                 IpText.withPort(config.addresses().advertise(), config.ports().server()),
                 others == null ? Datacenters.NONE : others);
+    }
+
+    /** Clears a client agent's stored cluster ID. Blocks until it is written. */
+    void forgetCluster() {
+        if (binding != null) {
+            binding.forget();
+        }
     }
 
     /** Looks for other datacenters from now on. */

@@ -27,6 +27,7 @@ import registry.server.health.HealthEndpoint;
 import registry.server.health.UiEndpoint;
 import registry.server.judgement.HealthSummaryEndpoint;
 import registry.server.kv.KvEndpoint;
+import registry.server.leader.CatalogMembers;
 import registry.server.leader.GrowthLimit;
 import registry.server.leader.LeaderDuties;
 import registry.server.leader.LeaderLoop;
@@ -134,7 +135,7 @@ public final class Server implements ServerClient, AutoCloseable {
         var fsm = new Fsm(store, nanoTime, signals::release, answers::clear, halt, heap);
         this.consensus = consensus.apply(fsm);
         var log = new LogProposer(this.consensus, fsm, System::currentTimeMillis);
-        proposer = waking(new GrowthLimit(log, store, this.consensus, members, heap));
+        proposer = waking(new GrowthLimit(log, store, this.consensus, heap));
         requestProposer = FieldLimits.enforcedOn(new RepeatedTagsLimit(proposer, store));
         handlers = new Handlers(new RequestLimits(config.limits()));
         sessionTimers = new SessionTimers(store, fsm::time);
@@ -172,11 +173,14 @@ public final class Server implements ServerClient, AutoCloseable {
         registerOthers(config, members, rules);
         access = new AccessControl(tokens, handlers, this.consensus);
         blockingReads = new BlockingReads(store, this.consensus, handlers::read, answers, access);
+        var catalogMembers =
+                new CatalogMembers(
+                        members, store, this.consensus, config.acl().enabled(), nanoTime);
         var reconciler =
                 new SerfHealthReconciler(
                         store,
                         new CatalogEndpoint(proposer, rules),
-                        members,
+                        catalogMembers,
                         config.nodeName(),
                         config.reconnectTimeout(),
                         nanoTime);
@@ -184,7 +188,9 @@ public final class Server implements ServerClient, AutoCloseable {
         var duties =
                 new ArrayList<>(
                         List.of(
-                                new Duty("members", reconciler::run),
+                                new Duty(
+                                        "members",
+                                        term -> catalogMembers.limitDelay(reconciler.run(term))),
                                 new Duty("tombstones", _ -> due.reapTombstones(TOMBSTONE_TTL)),
                                 due.endSessions(sessionTimers),
                                 new Duty("restores", _ -> due.reapRestores()),
@@ -247,13 +253,13 @@ public final class Server implements ServerClient, AutoCloseable {
                         members.all().stream()
                                 .filter(peer -> peer.state() != Members.State.LEFT)
                                 .filter(peer -> digest.equals(peer.facts().get(Tokens.NODE_FACT)))
-                                .map(Members.Peer::name)
-                                .map(name ->
-                                        config.acl().trustsMembers()
-                                                        || name.equals(config.nodeName())
-                                                ? name
-                                                : "")
-                                .findFirst());
+                                .map(peer ->
+                                        new Tokens.Claim(
+                                                peer.name(),
+                                                peer.id(),
+                                                config.acl().trustsMembers()
+                                                        || peer.name().equals(config.nodeName())))
+                                .toList());
     }
 
     /** Living members that a command has removed, or replaced by old data, come back at once. */

@@ -15,6 +15,7 @@ import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
 import registry.agent.gossip.JGroupsMembership;
 import registry.agent.local.LocalStore;
+import registry.agent.rpc.ClusterBinding;
 import registry.agent.rpc.RpcClient;
 import registry.agent.snapshot.SnapshotStore;
 import registry.api.ApiException;
@@ -118,10 +119,8 @@ public final class Recovery {
         String id = nodeId();
         JGroupsMembership membership = gossip.apply(id);
         membership.open();
-        try (var directory = DataDirectory.open(dataDir);
-                var transport = new Transport(() -> clusterId, tls, keys);
-                var servers = new RpcClient(membership, transport, id)) {
-            awaitLeader(servers);
+        try (var directory = DataDirectory.open(dataDir)) {
+            awaitLeader(membership, id, tls, keys);
             Path fresh = dataDir.resolve("recovering");
             DurableFiles.deleteTree(fresh);
             try (NodeStore store = NodeStore.open(fresh)) {
@@ -143,6 +142,26 @@ public final class Recovery {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted while waiting for the servers", e);
+        }
+    }
+
+    /** Waits for the stored cluster of a server, or for the one that a client agent would use. */
+    private void awaitLeader(
+            JGroupsMembership membership, String id, @Nullable TransportTls tls, Keyring keys)
+            throws InterruptedException {
+        if (!clusterId.isEmpty()) {
+            try (var transport = new Transport(() -> clusterId, tls, keys);
+                    var servers = new RpcClient(membership, transport, id)) {
+                awaitLeader(servers);
+            }
+            return;
+        }
+        Path file = config.node().server() ? null : dataDir.resolve(ClusterBinding.FILE);
+        try (var binding =
+                        new ClusterBinding(
+                                file, membership, config.node().datacenter(), id, tls, keys);
+                var servers = new RpcClient(membership, binding, id)) {
+            awaitLeader(servers);
         }
     }
 

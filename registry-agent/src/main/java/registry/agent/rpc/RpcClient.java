@@ -5,6 +5,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -18,6 +19,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.api.net.IpText;
+import registry.server.cluster.ServerMonitor;
 import registry.server.leader.Members;
 import registry.server.rpc.Freshness;
 import registry.server.rpc.RemoteServer;
@@ -67,6 +69,9 @@ public class RpcClient extends Router {
     /** The server for stale reads, and for other requests while the leader is unavailable. */
     private volatile String current = "";
 
+    /** Null if the cluster never changes. */
+    private volatile @Nullable ClusterBinding binding;
+
     /** Which server is asked next while no call runs. */
     private int turn;
 
@@ -109,16 +114,30 @@ public class RpcClient extends Router {
     }
 
     /**
+     * Creates a client whose cluster never changes.
+     *
      * @param transport dials the servers; its owner closes it
      */
     public RpcClient(Members members, Transport transport, String nodeId) {
+        this(members, transport, nodeId, null);
+    }
+
+    /** Creates a client that uses the servers of the cluster that the binding selects. */
+    public RpcClient(Members members, ClusterBinding binding, String nodeId) {
+        this(members, binding.transport(), nodeId, binding);
+        binding.onChange(() -> known.values().forEach(server -> server.remote.dialNow()));
+    }
+
+    private RpcClient(
+            Members members, Transport transport, String nodeId, @Nullable ClusterBinding binding) {
         this(
-                () -> addresses(members),
+                () -> ServerMonitor.proposedAddresses(members.all()),
                 members::isJoining,
                 () -> members.all().size(),
                 transport,
                 moved -> RpcService.clientProtocol(nodeId, moved),
                 "");
+        this.binding = binding;
         members.onChange(this::follow);
         start();
     }
@@ -175,22 +194,17 @@ public class RpcClient extends Router {
                 : PROBE_MILLIS;
     }
 
-    private static Map<String, Members.State> addresses(Members members) {
-        var servers = new HashMap<String, Members.State>();
-        for (Members.Peer peer : members.all()) {
-            if (peer.server() && peer.rpcPort() > 0 && peer.state() != Members.State.LEFT) {
-                servers.put(IpText.withPort(peer.address(), peer.rpcPort()), peer.state());
-            }
-        }
-        return servers;
-    }
-
-    /** Removes servers that have left or moved. One that has only failed may return at any time. */
+    /**
+     * Removes servers that have left or moved, but only after their connection has ended, because
+     * gossip can be forged. A server that has only failed may return at any time.
+     */
     final synchronized void follow() {
         Map<String, Members.State> servers = members.get();
         known.values()
                 .removeIf(server -> {
-                    boolean gone = !servers.containsKey(server.address);
+                    boolean gone =
+                            !servers.containsKey(server.address)
+                                    && !(to.isEmpty() && server.remote.isConnected());
                     if (gone) {
                         server.remote.close();
                     }
@@ -210,8 +224,14 @@ public class RpcClient extends Router {
 
     private Candidate dial(String address) {
         InetSocketAddress at = IpText.socketAddress(address);
-        PeerDialer peer = transport.dial(to, protocol, () -> at, MAX_PAUSE_MILLIS);
+        PeerDialer peer =
+                transport.dial(to, protocol, () -> hasCluster() ? at : null, MAX_PAUSE_MILLIS);
         return new Candidate(new RemoteServer(address, peer, false));
+    }
+
+    private boolean hasCluster() {
+        ClusterBinding selected = binding;
+        return selected == null || !selected.clusterId().isEmpty();
     }
 
     /** A server that is too busy to answer is asked less and less often. */
@@ -336,8 +356,9 @@ public class RpcClient extends Router {
 
     /** Why no server answers. */
     protected String silence() {
-        return transport
-                .refusal(known.keySet())
+        return Optional.ofNullable(binding)
+                .flatMap(ClusterBinding::problem)
+                .or(() -> transport.refusal(known.keySet()))
                 .orElseGet(() -> "no answer from " + String.join(", ", known.keySet()));
     }
 

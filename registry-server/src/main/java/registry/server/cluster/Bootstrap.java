@@ -44,7 +44,7 @@ final class Bootstrap {
     private Bootstrap() {}
 
     /**
-     * @param others all other servers that are alive according to gossip
+     * @param others the other servers that are alive according to gossip
      * @param mayFoundAlone true when there is no address left to try; only a server with {@code
      *     bootstrap_expect} 1 uses it
      */

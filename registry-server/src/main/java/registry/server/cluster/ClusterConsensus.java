@@ -2,9 +2,11 @@ package registry.server.cluster;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -31,6 +33,7 @@ import registry.server.leader.Members;
 import registry.server.leader.Members.State;
 import registry.server.raft.Consensus;
 import registry.server.raft.JraftConsensus;
+import registry.server.raft.Predecessor;
 import registry.server.raft.RaftDisk;
 import registry.server.raft.RaftListener;
 import registry.server.raft.StateMachine;
@@ -55,6 +58,8 @@ public final class ClusterConsensus implements Consensus {
     private final Members members;
     private final ServerDirectory directory;
     private final VoterManager voters;
+    private final ServerMonitor monitor;
+    private final Succession succession;
     private final boolean seeks;
     private final RaftListener listener;
     private final long opened = System.nanoTime();
@@ -64,6 +69,10 @@ public final class ClusterConsensus implements Consensus {
     private SortedMap<String, String> published = new TreeMap<>();
     private int heapTenths;
 
+    /** What this server reports on the RPC port. */
+    private volatile ServerIdentity identity;
+
+    private volatile Map<String, Map<String, String>> reportedFacts = Map.of();
     private volatile @Nullable JraftConsensus raft;
     private volatile boolean closed;
     private final LogLimit reports = new LogLimit(Duration.ofSeconds(10));
@@ -96,6 +105,12 @@ public final class ClusterConsensus implements Consensus {
         this.directory = new ServerDirectory(config, disk, members);
         this.voters = new VoterManager(disk, directory, config);
         this.thread = Thread.ofPlatform().daemon().name("cluster").unstarted(this::loop);
+        this.monitor =
+                new ServerMonitor(
+                        transport, config.datacenter(), config.nodeId(), changed::release);
+        this.succession = new Succession(disk.copies());
+        this.identity = identity(new TreeMap<>());
+        Succession.requireNotReplaced(config.dataDir());
         PeersFile.apply(disk, config);
         if (!disk.clusterId().isEmpty() && (disk.hasHistory() || disk.founders().isEmpty())) {
             takePart();
@@ -103,6 +118,7 @@ public final class ClusterConsensus implements Consensus {
             bootstrap();
         }
         publish();
+        transport.serve(ServerMonitor.service(config.nodeId(), () -> identity));
         members.onChange(changed::release);
         thread.start();
     }
@@ -113,6 +129,8 @@ public final class ClusterConsensus implements Consensus {
                 boolean again = false;
                 try {
                     publish();
+                    monitor.poll(directory.addressesToMonitor());
+                    directory.update(responding());
                     again = raft == null ? bootstrap() : maintain();
                 } catch (ApiException e) {
                     log.warn("members not changed: error=\"{}\"", e.text());
@@ -127,6 +145,24 @@ public final class ClusterConsensus implements Consensus {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+    }
+
+    private List<ServerIdentity> responding() {
+        return monitor.responses().stream().map(ServerMonitor.Response::server).toList();
+    }
+
+    private ServerIdentity identity(SortedMap<String, String> facts) {
+        return new ServerIdentity(
+                config.datacenter(),
+                config.nodeId(),
+                config.nodeName(),
+                directory.ownAddress(),
+                facts,
+                disk.predecessors(),
+                !ofRaft(now -> now.members().leaderId(), "").isEmpty(),
+                ofRaft(now -> now.members().peers(), List.<Peer>of()).stream()
+                        .map(Peer::id)
+                        .toList());
     }
 
     private ServerFacts facts() {
@@ -152,6 +188,8 @@ public final class ClusterConsensus implements Consensus {
                 log.warn("disk write is stalled: data_dir={}", config.dataDir());
             }
         }
+        // A change in gossip makes the other servers poll, so the identity has to be set first.
+        identity = identity(facts);
         if (!facts.equals(published)) {
             members.publish(facts);
             published = facts;
@@ -165,12 +203,22 @@ public final class ClusterConsensus implements Consensus {
 
     /** Finds or founds the cluster. True when there may be more to do at once. */
     private boolean bootstrap() throws IOException {
-        List<ServerFacts> others =
-                directory.candidates().stream()
-                        .filter(candidate -> candidate.member().state() == State.ALIVE)
-                        .map(Voters.Candidate::facts)
-                        .filter(facts -> !facts.raftId().equals(disk.raftId()))
-                        .toList();
+        List<ServerIdentity> responding = responding();
+        List<ServerFacts> others = new ArrayList<>();
+        for (Members.Peer member : members.all()) {
+            if (member.server()
+                    && member.state() == State.ALIVE
+                    && !member.id().equals(config.nodeId())) {
+                // A server that names a cluster in gossip but does not respond can only delay the
+                // bootstrap. Its other facts are not used.
+                responding.stream()
+                        .filter(server -> server.nodeId().equals(member.id()))
+                        .findFirst()
+                        .map(ServerIdentity::serverFacts)
+                        .or(() -> ServerFacts.unverified(member))
+                        .ifPresent(others::add);
+            }
+        }
         boolean mayFoundAlone = !seeks || hasSoughtLongEnough(others);
         Step step =
                 Bootstrap.next(facts(), others, mayFoundAlone, () -> UUID.randomUUID().toString());
@@ -190,6 +238,16 @@ public final class ClusterConsensus implements Consensus {
                 takePart();
                 publish();
             }
+            case Step.Join join
+                    when responding.stream()
+                            .noneMatch(server ->
+                                    server.hasLeader()
+                                            && server.clusterId().equals(join.clusterId())) ->
+                    // The cluster's servers may be in the process of being replaced by empty ones.
+                    report(
+                            "waiting for a leader of cluster %s to respond on the RPC port"
+                                    .formatted(join.clusterId()),
+                            false);
             case Step.Join join -> {
                 log.info("joining a cluster: cluster_id={}", join.clusterId());
                 disk.bind(join.clusterId(), List.of());
@@ -228,11 +286,13 @@ public final class ClusterConsensus implements Consensus {
     }
 
     /** Keeps connections and members right. True when there may be more to do at once. */
-    private boolean maintain() {
+    private boolean maintain() throws IOException {
         JraftConsensus group = raft;
         if (group == null) {
             return false;
         }
+        stopIfReplaced();
+        learnPredecessors();
         reportOtherClusters();
         connect(group);
         group.maintain();
@@ -243,17 +303,45 @@ public final class ClusterConsensus implements Consensus {
         return !group.isReadyLeader() || voters.change(group);
     }
 
-    /** Two clusters whose servers meet in one gossip cluster stay separate, and log it. */
+    private void stopIfReplaced() throws IOException {
+        Set<String> copies = succession.copies();
+        Optional<ServerIdentity> successor =
+                succession.successor(
+                        identity, monitor.responses(), directory::addressOf, System.nanoTime());
+        if (!succession.copies().equals(copies)) {
+            log.warn(
+                    "ignoring a cluster that was recovered from a copy of a server's disk: cluster_ids={}",
+                    succession.copies());
+            disk.setCopies(succession.copies());
+        }
+        if (successor.isPresent()) {
+            disk.halt(Succession.markReplaced(config.dataDir(), successor.get()));
+        }
+    }
+
+    /** Copies the predecessors to a server that joined after the recovery. */
+    private void learnPredecessors() {
+        for (ServerIdentity server : responding()) {
+            if (server.clusterId().equals(disk.clusterId())
+                    && server.predecessors().size() > disk.predecessors().size()) {
+                disk.setPredecessors(server.predecessors());
+            }
+        }
+    }
+
+    /** Logs the servers of other clusters. Two clusters never merge. */
     private void reportOtherClusters() {
-        for (Voters.Candidate candidate : directory.candidates()) {
-            String theirs = candidate.facts().clusterId();
-            if (candidate.member().state() == State.ALIVE
-                    && !theirs.isEmpty()
-                    && !theirs.equals(disk.clusterId())) {
-                report(
-                        "server %s belongs to another cluster, %s; ours is %s: they stay apart"
-                                .formatted(candidate.member().name(), theirs, disk.clusterId()),
-                        true);
+        for (ServerIdentity server : responding()) {
+            String theirs = server.clusterId();
+            if (!theirs.isEmpty()
+                    && !theirs.equals(disk.clusterId())
+                    && reports.allows(server.nodeId())) {
+                log.error(
+                        "server belongs to another cluster; the clusters stay apart: server={} address={} cluster_id={} local_cluster_id={}",
+                        server.name(),
+                        server.address(),
+                        theirs,
+                        disk.clusterId());
             }
         }
     }
@@ -264,12 +352,33 @@ public final class ClusterConsensus implements Consensus {
         group.members().peers().forEach(peer -> wanted.add(peer.id()));
         for (Voters.Candidate candidate : directory.candidates()) {
             if (candidate.member().state() == State.ALIVE
+                    && directory.isVerified(candidate.facts().raftId())
                     && candidate.facts().clusterId().equals(disk.clusterId())) {
                 wanted.add(candidate.facts().raftId());
             }
         }
         group.members().connectOnly(wanted);
         directory.keep(group.members().peers());
+        Map<String, Map<String, String>> facts = directory.reportedFacts(group.members().peers());
+        facts.put(config.nodeId(), identity.facts());
+        if (!facts.equals(reportedFacts)) {
+            reportedFacts = Map.copyOf(facts);
+        }
+    }
+
+    @Override
+    public String clusterId() {
+        return identity.clusterId();
+    }
+
+    @Override
+    public List<Predecessor> predecessors() {
+        return disk.predecessors();
+    }
+
+    @Override
+    public Map<String, Map<String, String>> reportedFacts() {
+        return reportedFacts;
     }
 
     @Override
@@ -380,6 +489,7 @@ public final class ClusterConsensus implements Consensus {
     public void close() {
         closed = true;
         thread.interrupt();
+        monitor.close();
         JraftConsensus now = raft;
         if (now != null) {
             now.close();

@@ -2,12 +2,15 @@ package registry.server.cluster;
 
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.api.net.IpText;
 import registry.server.config.ServerConfig;
@@ -17,8 +20,12 @@ import registry.server.raft.Consensus.Peer;
 import registry.server.raft.RaftDisk;
 
 /**
- * Which node is behind a raft id, and where: by what gossip says or said last, else by what the
- * disk knows. Safe for any thread.
+ * Maps Raft IDs to nodes and addresses.
+ *
+ * <p>Gossip only proposes addresses. A server's address and facts are those that it last reported
+ * on the RPC port, or the address stored on disk if it has not responded since this process
+ * started. Gossip supplies the membership state, and the names of servers that never responded.
+ * Thread-safe.
  */
 final class ServerDirectory {
     private final ServerConfig config;
@@ -26,12 +33,15 @@ final class ServerDirectory {
     private final RaftDisk disk;
     private final Members members;
 
-    /** Members by raft id, those too that gossip has forgotten; read again after a change. */
+    /** The last identity that each server of this cluster reported, by Raft ID. */
+    private final Map<String, ServerIdentity> verified = new ConcurrentHashMap<>();
+
+    /** The gossip member of each Raft ID, also after gossip has forgotten a verified server. */
     private final Map<String, Members.Peer> seen = new ConcurrentHashMap<>();
 
     private volatile boolean changed = true;
 
-    /** The last known addresses of the other servers, from the disk. */
+    /** The addresses of the other servers that are stored on disk. */
     private volatile SortedMap<String, InetSocketAddress> kept;
 
     ServerDirectory(ServerConfig config, RaftDisk disk, Members members) {
@@ -43,21 +53,115 @@ final class ServerDirectory {
         members.onChange(() -> changed = true);
     }
 
-    /** All servers in gossip that have said who they are to Raft. */
+    /** Returns this server's own RPC address as {@code ip:port}. */
+    String ownAddress() {
+        return address;
+    }
+
+    /**
+     * Returns the addresses to monitor: those that gossip proposes, and those of the Raft peers.
+     */
+    Set<String> addressesToMonitor() {
+        Set<String> addresses =
+                new HashSet<>(ServerMonitor.proposedAddresses(members.all()).keySet());
+        kept.keySet().forEach(raftId -> addresses.add(addressOf(raftId)));
+        addresses.removeAll(List.of(address, ""));
+        return addresses;
+    }
+
+    /**
+     * Records the identities of the servers that are responding. A server keeps its address while
+     * it responds there, even if a copy of its disk responds elsewhere.
+     */
+    void update(List<ServerIdentity> responding) {
+        List<ServerIdentity> own =
+                responding.stream()
+                        .filter(server ->
+                                server.clusterId().isEmpty()
+                                        || server.clusterId().equals(disk.clusterId()))
+                        .filter(server -> !server.raftId().equals(disk.raftId()))
+                        .toList();
+        for (ServerIdentity server : own) {
+            ServerIdentity known = verified.get(server.raftId());
+            boolean isStillThere =
+                    known != null
+                            && own.stream()
+                                    .anyMatch(other ->
+                                            other.raftId().equals(known.raftId())
+                                                    && other.address().equals(known.address()));
+            if (!server.equals(known)
+                    && (known == null
+                            || !isStillThere
+                            || known.address().equals(server.address()))) {
+                verified.put(server.raftId(), server);
+                changed = true;
+            }
+        }
+    }
+
+    /** Returns whether the server with this Raft ID has ever responded on the RPC port. */
+    boolean isVerified(String raftId) {
+        return verified.containsKey(raftId);
+    }
+
+    /** Returns the facts of the given servers that have responded, by node ID. */
+    Map<String, Map<String, String>> reportedFacts(List<Peer> group) {
+        Map<String, Map<String, String>> facts = new HashMap<>();
+        for (Peer peer : group) {
+            ServerIdentity server = verified.get(peer.id());
+            if (server != null) {
+                facts.put(server.nodeId(), server.facts());
+            }
+        }
+        return facts;
+    }
+
+    /**
+     * Returns the servers in gossip that have a Raft ID. A member that claims the Raft ID of
+     * another verified server is left out, and the facts of a verified server replace those from
+     * gossip.
+     */
     List<Voters.Candidate> candidates() {
         changed = false;
         List<Voters.Candidate> candidates = new ArrayList<>();
-        for (Members.Peer member : members.all()) {
-            Optional<ServerFacts> facts = ServerFacts.of(member);
-            if (facts.isPresent()) {
-                candidates.add(new Voters.Candidate(member, facts.get()));
-                seen.merge(facts.get().raftId(), member, ServerDirectory::better);
+        for (Members.Peer gossiped : members.all()) {
+            String raftId = ServerFacts.of(gossiped).map(ServerFacts::raftId).orElse("");
+            ServerIdentity server = verified.get(raftId);
+            if (raftId.isEmpty()
+                    || server != null
+                            && !(server.nodeId().equals(gossiped.id())
+                                    && server.name().equals(gossiped.name()))) {
+                continue;
             }
+            Members.Peer member = server == null ? gossiped : withFacts(gossiped, server.facts());
+            candidates.add(new Voters.Candidate(member, ServerFacts.of(member.facts())));
+            seen.merge(raftId, member, ServerDirectory::better);
         }
+        Set<String> listed =
+                candidates.stream()
+                        .map(candidate -> candidate.facts().raftId())
+                        .collect(Collectors.toSet());
+        seen.keySet()
+                .removeIf(raftId ->
+                        !listed.contains(raftId)
+                                && !isVerified(raftId)
+                                && !kept.containsKey(raftId));
         return List.copyOf(candidates);
     }
 
-    /** A renamed server is still listed under its old name, as failed. */
+    private static Members.Peer withFacts(Members.Peer member, SortedMap<String, String> facts) {
+        return new Members.Peer(
+                member.id(),
+                member.name(),
+                member.address(),
+                member.server(),
+                member.rpcPort(),
+                member.state(),
+                member.tags(),
+                facts);
+    }
+
+    /** Prefers the live member, because a renamed server stays listed under its old name. */
     private static Members.Peer better(Members.Peer known, Members.Peer said) {
         return known.state() == State.ALIVE
                         && said.state() != State.ALIVE
@@ -73,15 +177,19 @@ final class ServerDirectory {
         return seen.get(raftId);
     }
 
-    /** Where it can be reached; null when nothing is known. */
+    /** Returns a server's verified or stored address, or null if it has neither. */
     @Nullable InetSocketAddress at(String raftId) {
-        Members.Peer member = member(raftId);
-        return member == null
-                ? kept.get(raftId)
-                : new InetSocketAddress(member.address(), member.rpcPort());
+        ServerIdentity server = verified.get(raftId);
+        return server == null ? kept.get(raftId) : IpText.socketAddress(server.address());
     }
 
-    /** Keeps the addresses of a group's members for the next start. */
+    /** Returns the address of {@link #at} as {@code ip:port}, or an empty string. */
+    String addressOf(String raftId) {
+        InetSocketAddress at = at(raftId);
+        return at == null ? "" : IpText.withPort(IpText.shortest(at.getAddress()), at.getPort());
+    }
+
+    /** Stores the addresses of the group's members for the next start. */
     void keep(List<Peer> group) {
         SortedMap<String, InetSocketAddress> found = new TreeMap<>();
         for (Peer peer : group) {
@@ -96,28 +204,31 @@ final class ServerDirectory {
         }
     }
 
-    /** What is known of the node behind a raft id; while that is nothing, the raft id alone. */
+    /** Returns the node behind a Raft ID. An unknown node is identified by the Raft ID alone. */
     Peer named(String raftId) {
         return named(new Peer(raftId, "", "", true, true));
     }
 
-    /** A member of the group with what is known of its node. */
+    /** Returns a member of the Raft group with its node ID, name and address. */
     Peer named(Peer peer) {
         if (peer.id().equals(disk.raftId())) {
             return new Peer(
                     config.nodeId(), config.nodeName(), address, peer.leader(), peer.voter());
         }
+        ServerIdentity server = verified.get(peer.id());
+        if (server != null) {
+            return new Peer(
+                    server.nodeId(), server.name(), server.address(), peer.leader(), peer.voter());
+        }
         Members.Peer member = member(peer.id());
+        String stored = addressOf(peer.id());
         if (member == null) {
-            InetSocketAddress last = kept.get(peer.id());
-            String address =
-                    last == null ? "" : IpText.withPort(last.getHostString(), last.getPort());
-            return new Peer(peer.id(), "", address, peer.leader(), peer.voter());
+            return new Peer(peer.id(), "", stored, peer.leader(), peer.voter());
         }
         return new Peer(
                 member.id(),
                 member.name(),
-                IpText.withPort(member.address(), member.rpcPort()),
+                stored.isEmpty() ? IpText.withPort(member.address(), member.rpcPort()) : stored,
                 peer.leader(),
                 peer.voter());
     }

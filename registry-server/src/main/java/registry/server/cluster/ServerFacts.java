@@ -16,7 +16,7 @@ import registry.server.leader.Members;
  */
 public record ServerFacts(String raftId, String clusterId, int expect, BootstrapVote vote) {
     private static final String RAFT_ID = "raft_id";
-    private static final String CLUSTER_ID = "cluster_id";
+    private static final String CLUSTER_ID = Members.CLUSTER_ID;
     private static final String EXPECT = "expect";
     private static final String VOTE = "founders";
 
@@ -41,17 +41,22 @@ public record ServerFacts(String raftId, String clusterId, int expect, Bootstrap
 
     /** The facts of a member; empty for a client agent and before its first message. */
     static Optional<ServerFacts> of(Members.Peer member) {
-        Map<String, String> facts = member.facts();
-        String raftId = facts.getOrDefault(RAFT_ID, "");
-        if (!member.server() || raftId.isEmpty()) {
-            return Optional.empty();
-        }
-        return Optional.of(
-                new ServerFacts(
-                        raftId,
-                        facts.getOrDefault(CLUSTER_ID, ""),
-                        number(facts.getOrDefault(EXPECT, "0")),
-                        vote(facts.getOrDefault(VOTE, ""))));
+        return Optional.of(of(member.facts()))
+                .filter(facts -> member.server() && !facts.raftId().isEmpty());
+    }
+
+    /** Returns only the cluster that an unverified server names, or empty if it names none. */
+    static Optional<ServerFacts> unverified(Members.Peer member) {
+        return Optional.of(new ServerFacts("", member.clusterId(), 0, BootstrapVote.NONE))
+                .filter(facts -> !facts.clusterId().isEmpty());
+    }
+
+    static ServerFacts of(Map<String, String> facts) {
+        return new ServerFacts(
+                facts.getOrDefault(RAFT_ID, ""),
+                facts.getOrDefault(CLUSTER_ID, ""),
+                number(facts.getOrDefault(EXPECT, "0")),
+                vote(facts.getOrDefault(VOTE, "")));
     }
 
     private static int number(String text) {

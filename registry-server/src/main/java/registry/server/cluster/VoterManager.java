@@ -152,7 +152,7 @@ final class VoterManager {
         }
         Voters group = group(leading, readyFor);
         List<MemberChange> changes =
-                group.next(directory.candidates(), disk.clusterId(), RaftDisk::isOf);
+                group.next(candidates(group), disk.clusterId(), RaftDisk::isOf);
         for (MemberChange change : changes) {
             if (change instanceof MemberChange.AddVoter promoted) {
                 leading.members().change(new MemberChange.RemoveLearner(promoted.raftId()));
@@ -165,6 +165,18 @@ final class VoterManager {
                     group.silent().getOrDefault(change.raftId(), Duration.ZERO));
         }
         return !changes.isEmpty();
+    }
+
+    /** Leaves out newcomers that are known only from gossip. */
+    private List<Voters.Candidate> candidates(Voters group) {
+        return directory.candidates().stream()
+                .filter(candidate -> {
+                    String raftId = candidate.facts().raftId();
+                    return directory.isVerified(raftId)
+                            || group.voters().contains(raftId)
+                            || group.learners().contains(raftId);
+                })
+                .toList();
     }
 
     void remove(JraftConsensus leading, String raftId) {

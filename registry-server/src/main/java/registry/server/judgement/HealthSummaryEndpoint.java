@@ -27,6 +27,7 @@ import registry.server.acl.Rules;
 import registry.server.judgement.Judge.Absence;
 import registry.server.judgement.Judge.Absent;
 import registry.server.judgement.Judge.Servers;
+import registry.server.leader.ClusterMembers;
 import registry.server.leader.Members;
 import registry.server.operator.Autopilot;
 import registry.server.operator.ServersHealth.ServerHealth;
@@ -139,7 +140,13 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
                         .map(Members.Peer::name)
                         .collect(Collectors.toSet());
         List<Finding> found = new ArrayList<>(others.get());
-        found.addAll(MemberFindings.of(all, caller, now));
+        var cluster = new ClusterMembers(consensus);
+        found.addAll(
+                MemberFindings.of(
+                        all.stream().filter(member -> !cluster.isForeign(member)).toList(),
+                        caller,
+                        now));
+        found.addAll(ClusterFindings.of(cluster.foreign(all), caller));
         Judgement judgement = new Judge(state, servers(), cutOff, now, wanted).judgement(found);
         Map<String, @Nullable Instant> times = begun;
         judgement.findings().replaceAll(each -> each.since(times.get(key(each))));

@@ -1,7 +1,9 @@
 package registry.server.leader;
 
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.KvPair;
@@ -29,7 +31,7 @@ import registry.server.token.AclTables;
  */
 public final class GrowthLimit implements Proposer {
     /**
-     * What a server tells the others in gossip: the largest size of its heap in MB; {@link #FULL}
+     * What a server reports to the others: the largest size of its heap in MB; {@link #FULL}
      * follows while it has no room for more data.
      */
     public static final String FACT = "heap";
@@ -59,10 +61,11 @@ public final class GrowthLimit implements Proposer {
     private final Proposer log;
     private final StateStore store;
     private final Consensus consensus;
-    private final Members members;
+
     private final HeapUse own;
-    private volatile boolean hasChanged = true;
+
     private Heap smallest;
+    private Map<String, Map<String, String>> reportedFacts = new HashMap<>();
 
     /**
      * Bytes by which keys and sessions have grown since there is no room for them. Applications
@@ -73,15 +76,13 @@ public final class GrowthLimit implements Proposer {
     /** Bytes by which existing rows of other tables have grown while the heap was full. */
     private long updatedBytes;
 
-    public GrowthLimit(
-            Proposer log, StateStore store, Consensus consensus, Members members, HeapUse own) {
+    public GrowthLimit(Proposer log, StateStore store, Consensus consensus, HeapUse own) {
         this.log = log;
         this.store = store;
         this.consensus = consensus;
-        this.members = members;
+
         this.own = own;
         this.smallest = new Heap("", own.max(), false);
-        members.onChange(() -> hasChanged = true);
     }
 
     public static String fact(HeapUse heap) {
@@ -98,8 +99,8 @@ public final class GrowthLimit implements Proposer {
     }
 
     private synchronized void refuseWithoutRoom(Op op) {
-        if (hasChanged) {
-            hasChanged = false;
+        if (reportedFacts != consensus.reportedFacts()) {
+            reportedFacts = consensus.reportedFacts();
             smallest = smallest();
         }
         if (isTooMuch(op, smallest)) {
@@ -188,10 +189,9 @@ public final class GrowthLimit implements Proposer {
                 .orElseThrow(ApiException::noLeader);
     }
 
-    /** A server that gossip does not know yet has the same as this one. */
+    /** A server that has not reported its heap yet is assumed to have the same as this one. */
     private Heap heap(Consensus.Peer server) {
-        Members.Peer member = members.member(server.id());
-        String fact = member == null ? "" : member.facts().getOrDefault(FACT, "");
+        String fact = reportedFacts.getOrDefault(server.id(), Map.of()).getOrDefault(FACT, "");
         String megabytes = fact.replace(FULL, "");
         return new Heap(
                 server.node(),

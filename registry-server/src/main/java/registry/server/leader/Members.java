@@ -21,6 +21,11 @@ public interface Members {
     /** The fact of a failed member whose machine answers: only its agent has ended. */
     String ENDED = "ended";
 
+    /**
+     * The fact with the ID of a member's cluster. It is absent or empty until the member has one.
+     */
+    String CLUSTER_ID = "cluster_id";
+
     /** The facts that say from when to when the certificates of a member are valid. */
     String CERTIFICATE = "tls:cert";
 
@@ -43,7 +48,12 @@ public interface Members {
             int rpcPort,
             State state,
             SortedMap<String, String> tags,
-            SortedMap<String, String> facts) {}
+            SortedMap<String, String> facts) {
+        /** Returns the ID of the member's cluster, or an empty string if it has none yet. */
+        public String clusterId() {
+            return facts.getOrDefault(CLUSTER_ID, "");
+        }
+    }
 
     enum State {
         /** The local agent before its startup has completed. Other members never see this state. */

@@ -53,7 +53,7 @@ public final class NodeTokenBinder {
     /** Another agent may claim the name of a node that lives. */
     private static boolean isKnown(State state, Members.Peer member) {
         Node node = CatalogTable.node(state, member.name());
-        return node != null && node.id().equals(Keys.fold(member.id()));
+        return node != null && !node.id().isEmpty() && node.id().equals(Keys.fold(member.id()));
     }
 
     private void bind(@Nullable String bound, NodeToken announced) {

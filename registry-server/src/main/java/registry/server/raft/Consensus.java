@@ -1,6 +1,7 @@
 package registry.server.raft;
 
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
@@ -72,6 +73,24 @@ public interface Consensus extends AutoCloseable {
     long lastContactMillis();
 
     List<Peer> peers();
+
+    /** Returns the ID of this server's cluster, or an empty string until it has joined one. */
+    default String clusterId() {
+        return "";
+    }
+
+    /** Returns the clusters that this cluster has replaced. */
+    default List<Predecessor> predecessors() {
+        return List.of();
+    }
+
+    /**
+     * Returns the facts that the servers of this cluster have reported on the RPC port, by node ID.
+     * The map is immutable, and the same instance is returned until a fact changes.
+     */
+    default Map<String, Map<String, String>> reportedFacts() {
+        return Map.of();
+    }
 
     /** The addresses of the voters to which this server has no connection. */
     default Set<String> unreached() {

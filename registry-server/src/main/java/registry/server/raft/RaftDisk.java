@@ -5,12 +5,15 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.os.HeapUse;
@@ -32,6 +35,8 @@ public final class RaftDisk {
     private static final String CLUSTER_ID = "cluster_id";
     private static final String FOUNDERS = "founders";
     private static final String ADDRESSES = "addresses";
+    private static final String PREDECESSORS = "predecessors";
+    private static final String COPIES = "copies";
     private static final int NODE_MARK_CHARS = 16;
 
     private final NodeStore store;
@@ -41,6 +46,7 @@ public final class RaftDisk {
     private final Snapshots snapshots;
     private volatile String clusterId;
     private volatile List<String> founders;
+    private volatile List<Predecessor> predecessors;
 
     /**
      * Opens the log and the newest good snapshot in {@code store}, which stays the caller's to
@@ -57,6 +63,12 @@ public final class RaftDisk {
         this.clusterId = row(CLUSTER_ID);
         String list = row(FOUNDERS);
         this.founders = list.isEmpty() ? List.of() : List.of(list.split(","));
+        this.predecessors =
+                row(PREDECESSORS)
+                        .lines()
+                        .map(line -> line.split(" ", 2))
+                        .map(words -> new Predecessor(words[0], words[1]))
+                        .toList();
         this.log = new RaftLog(store);
         if (id.isEmpty() && !log.isEmpty()) {
             throw new DamagedDatabaseException("there is a Raft log, but its server's id is lost");
@@ -153,11 +165,40 @@ public final class RaftDisk {
         founders = List.copyOf(voters);
     }
 
+    /** Returns the clusters that this server's cluster has replaced, oldest first. */
+    public List<Predecessor> predecessors() {
+        return predecessors;
+    }
+
+    /** Stores the predecessors durably. */
+    public void setPredecessors(List<Predecessor> replaced) {
+        log.writeMeta(
+                Map.of(
+                        PREDECESSORS,
+                        replaced.stream()
+                                .map(each -> each.clusterId() + " " + each.raftId())
+                                .collect(Collectors.joining("\n"))));
+        predecessors = List.copyOf(replaced);
+    }
+
+    /** Returns the IDs of the clusters that were recovered from a copy of a server's disk. */
+    public Set<String> copies() {
+        return row(COPIES).lines().collect(Collectors.toSet());
+    }
+
+    /** Stores the IDs that {@link #copies} returns, durably. */
+    public void setCopies(Set<String> clusterIds) {
+        log.writeMeta(Map.of(COPIES, String.join("\n", clusterIds)));
+    }
+
     /**
-     * Makes this server the only voter of a new cluster, durably. It keeps its state and all
+     * * Makes this server the only voter of a new cluster, durably. It keeps its state and all
      * entries of its log, also those that no quorum had acknowledged.
      */
     public void separate(String cluster) {
+        var replaced = new LinkedHashSet<>(predecessors);
+        replaced.add(new Predecessor(clusterId, raftId));
+        setPredecessors(List.copyOf(replaced));
         log.separate(raftId, hardState.getTerm());
         keepAddresses("");
         bind(cluster, List.of());
@@ -188,6 +229,13 @@ public final class RaftDisk {
             lines.append(raftId + " " + host + " " + at.getPort() + "\n");
         });
         keepAddresses(lines.toString());
+    }
+
+    /** Stops the process immediately with a message for the operator. */
+    public void halt(String why) {
+        System.err.println("==> this server stops at once: " + why);
+        LOG.error("stopping at once: why=\"{}\"", why);
+        store.stop(4);
     }
 
     /** This server can't continue; the process ends with a message. */

@@ -120,7 +120,8 @@ public final class RpcService implements PeerConnection.Handler {
                 MAX_FRAME_BYTES,
                 MAX_QUEUE_BYTES,
                 Thread.ofVirtual().name("rpc-connection-", 0).factory(),
-                id == SERVICE ? Role.CLIENT : Role.FEDERATED);
+                id == SERVICE ? Role.CLIENT : Role.FEDERATED,
+                id == SERVICE);
     }
 
     @Override

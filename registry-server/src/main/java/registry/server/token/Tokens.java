@@ -4,7 +4,6 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import registry.api.AclGrants;
@@ -12,12 +11,15 @@ import registry.api.AclPolicy;
 import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.api.ApiException;
+import registry.api.Node;
 import registry.api.os.Sha256;
 import registry.server.acl.Authorizer;
 import registry.server.acl.DefaultPolicy;
 import registry.server.acl.Grant;
 import registry.server.acl.Rules;
 import registry.server.acl.TokenResolver;
+import registry.server.catalog.CatalogTable;
+import registry.server.state.Keys;
 import registry.server.state.State;
 
 /** Finds what tokens may do in the replicated state. Used by any thread. */
@@ -32,7 +34,7 @@ public final class Tokens implements TokenResolver {
 
     private final String datacenter;
     private final DefaultPolicy defaultPolicy;
-    private final Function<String, Optional<String>> nodes;
+    private final Function<String, List<Claim>> nodes;
 
     /**
      * What was found since the last change of any token, policy or role.
@@ -42,17 +44,21 @@ public final class Tokens implements TokenResolver {
      */
     private record Known(long index, Map<String, Authorizer> callers, Map<Grant, Rules> rules) {}
 
+    /**
+     * A gossip member that announces the digest of a secret.
+     *
+     * @param isTrusted whether joining gossip is restricted enough for the claim to grant anything
+     */
+    public record Claim(String node, String nodeId, boolean isTrusted) {}
+
     private volatile Known known = new Known(-1, Map.of(), Map.of());
 
     /**
      * @param defaultPolicy decides what no rule is about
-     * @param nodes finds the node whose agent has announced the digest of a secret in gossip; an
-     *     empty name for one that can't be trusted, which has the rights of the anonymous token
+     * @param nodes finds the members that announce the digest of a secret in gossip
      */
     public Tokens(
-            String datacenter,
-            DefaultPolicy defaultPolicy,
-            Function<String, Optional<String>> nodes) {
+            String datacenter, DefaultPolicy defaultPolicy, Function<String, List<Claim>> nodes) {
         this.nodes = nodes;
         this.datacenter = datacenter;
         this.defaultPolicy = defaultPolicy;
@@ -98,7 +104,8 @@ public final class Tokens implements TokenResolver {
         AclToken token = AclTables.bySecret(state, secret);
         if (token == null) {
             String digest = digest(secret);
-            token = nodes.apply(digest).map(node -> ofAgent(state, node, digest)).orElse(null);
+            List<Claim> claims = nodes.apply(digest);
+            token = claims.isEmpty() ? null : ofAgent(state, claims, digest);
         }
         if (token == null && defaultPolicy == DefaultPolicy.WARN) {
             // Clients may send what nobody looked at while access control was off.
@@ -110,19 +117,36 @@ public final class Tokens implements TokenResolver {
         return token;
     }
 
-    /** The token that an agent has made for its node, unless the node is bound to another one. */
-    private AclToken ofAgent(State state, String node, String digest) {
-        String bound = AclTables.boundTo(state, node);
-        if (node.isEmpty() || bound != null && !bound.equals(digest)) {
+    /**
+     * Returns the token that an agent has created for its node. Digests are public, so other
+     * members may announce the same one. That must not take away the identity of the secret's real
+     * holder.
+     */
+    private AclToken ofAgent(State state, List<Claim> claims, String digest) {
+        List<AclGrants.NodeIdentity> identities =
+                claims.stream()
+                        .filter(claim -> claim.isTrusted() && ownsNode(state, claim, digest))
+                        .map(claim -> new AclGrants.NodeIdentity(claim.node(), datacenter))
+                        .toList();
+        if (identities.isEmpty()) {
             return AclTables.anonymous(state);
         }
-        var identity = new AclGrants.NodeIdentity(node, datacenter);
         // Its rule lets the node read services, and so would take the right to register them.
         var grants =
                 defaultPolicy == DefaultPolicy.ALLOW
                         ? AclGrants.NONE
-                        : new AclGrants(List.of(), List.of(), List.of(identity), List.of());
-        return AclTables.newToken("node " + node, "", "", grants, "");
+                        : new AclGrants(List.of(), List.of(), identities, List.of());
+        return AclTables.newToken("node " + identities.getFirst().nodeName(), "", "", grants, "");
+    }
+
+    /** Returns whether the node is bound to this secret, is new, or has the claimant's node ID. */
+    private static boolean ownsNode(State state, Claim claim, String digest) {
+        String bound = AclTables.boundTo(state, claim.node());
+        if (bound != null) {
+            return bound.equals(digest);
+        }
+        Node node = CatalogTable.node(state, claim.node());
+        return node == null || !node.id().isEmpty() && node.id().equals(Keys.fold(claim.nodeId()));
     }
 
     /**

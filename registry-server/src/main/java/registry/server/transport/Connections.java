@@ -93,12 +93,19 @@ final class Connections implements AutoCloseable {
         return new PeerHandshake(protocol.id(), cluster.get(), protocol.self(), to);
     }
 
-    /** A node that does not know its cluster yet is accepted; one of another cluster is not. */
+    /** Returns whether a peer's handshake is for this node and, if required, for its cluster. */
     boolean isForUs(PeerHandshake handshake, Protocol protocol) {
-        String ours = cluster.get();
-        boolean sameCluster =
-                handshake.cluster().equals(ours) || handshake.cluster().isEmpty() || ours.isEmpty();
-        return sameCluster && (handshake.to().isEmpty() || handshake.to().equals(protocol.self()));
+        return isOwnCluster(handshake.cluster(), protocol)
+                && (handshake.to().isEmpty() || handshake.to().equals(protocol.self()));
+    }
+
+    private boolean isOwnCluster(String peerCluster, Protocol protocol) {
+        return !protocol.isClusterScoped() || peerCluster.equals(cluster.get());
+    }
+
+    /** Returns whether this node has changed its cluster since the connection was opened. */
+    boolean isObsolete(PeerConnection connection) {
+        return !isOwnCluster(connection.cluster(), connection.protocol());
     }
 
     /** Refuses a copy of a peer's disk on another host while the peer itself is connected. */
@@ -121,15 +128,20 @@ final class Connections implements AutoCloseable {
      * @throws SocketTimeoutException when the handshake took too long
      */
     PeerConnection start(
-            String peer, Protocol protocol, PeerStream stream, @Nullable Role role, Runnable ended)
+            PeerHandshake theirs,
+            Protocol protocol,
+            PeerStream stream,
+            @Nullable Role role,
+            Runnable ended)
             throws IOException {
         if (handshakes.remove(stream.socket()) == null) {
             throw new SocketTimeoutException("handshake");
         }
+        String peer = theirs.from();
         var self = new PeerConnection[1];
         var connection =
                 new PeerConnection(
-                        peer,
+                        theirs,
                         protocol,
                         stream,
                         role == Role.SERVER,
@@ -217,6 +229,9 @@ final class Connections implements AutoCloseable {
                 connection.resetSilence(now);
             }
             try {
+                if (isObsolete(connection)) {
+                    connection.close(new IOException("the local cluster ID has changed"));
+                }
                 connection.tick(now, SILENT_NANOS);
             } catch (RuntimeException e) {
                 // A handler that fails must not stop the timer of the other connections.

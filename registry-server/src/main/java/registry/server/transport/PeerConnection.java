@@ -172,6 +172,7 @@ public final class PeerConnection {
     private static final int REST = 16;
 
     private final String peer;
+    private final String cluster;
     private final boolean ofServer;
     private final Protocol protocol;
 
@@ -212,13 +213,14 @@ public final class PeerConnection {
      * @param pingNanos a ping is sent after so much silence
      */
     PeerConnection(
-            String peer,
+            PeerHandshake handshake,
             Protocol protocol,
             PeerStream stream,
             boolean ofServer,
             Runnable ended,
             long pingNanos) {
-        this.peer = peer;
+        this.peer = handshake.from();
+        this.cluster = handshake.cluster();
         this.ofServer = ofServer;
         this.protocol = protocol;
         this.socket = stream.socket();
@@ -240,6 +242,15 @@ public final class PeerConnection {
     /** Returns the gossip key that authenticated this connection, or null. */
     @Nullable GossipKey key() {
         return key;
+    }
+
+    /** Returns the cluster ID in the peer's handshake. */
+    String cluster() {
+        return cluster;
+    }
+
+    Protocol protocol() {
+        return protocol;
     }
 
     /** ID of the other end, from its handshake. */

@@ -65,7 +65,7 @@ public final class PeerDialer implements AutoCloseable {
     /** The open connection; null while there is none. */
     public @Nullable PeerConnection connection() {
         PeerConnection now = current;
-        return now != null && now.isOpen() ? now : null;
+        return now != null && now.isOpen() && !connections.isObsolete(now) ? now : null;
     }
 
     /** Something was learned about the peer: dials at once. */
@@ -159,7 +159,7 @@ public final class PeerDialer implements AutoCloseable {
                 throw new ProtocolException("another node is at " + at);
             }
             PeerConnection connection =
-                    connections.start(theirs.from(), protocol, stream, null, this::wake);
+                    connections.start(theirs, protocol, stream, null, this::wake);
             started = true;
             return connection;
         } catch (SSLException e) {

@@ -15,6 +15,8 @@ import registry.server.encryption.Admission.Role;
  * @param threads makes the threads that read and write: platform threads for Raft, virtual ones for
  *     agents, which are many
  * @param needs the lowest role that an incoming peer must have
+ * @param isClusterScoped whether both ends must have the same cluster ID for as long as the
+ *     connection is open
  */
 public record Protocol(
         byte id,
@@ -23,7 +25,20 @@ public record Protocol(
         int maxFrameBytes,
         int maxQueueBytes,
         ThreadFactory threads,
-        Role needs) {
+        Role needs,
+        boolean isClusterScoped) {
+    /** Creates a protocol that only members of the same cluster use. */
+    public Protocol(
+            byte id,
+            String self,
+            PeerConnection.Handler handler,
+            int maxFrameBytes,
+            int maxQueueBytes,
+            ThreadFactory threads,
+            Role needs) {
+        this(id, self, handler, maxFrameBytes, maxQueueBytes, threads, needs, true);
+    }
+
     /**
      * Whether only servers speak it: a new connection ends the peer's earlier one, and each is
      * tested all the time, also once the other end was heard after the last request.

@@ -132,7 +132,7 @@ public final class Transport implements AutoCloseable {
                 connections.refuseCopy(theirs.from(), socket);
             }
             stream.write(connections.handshake(protocol, theirs.from()));
-            connections.start(theirs.from(), protocol, stream, role, () -> leave(socket));
+            connections.start(theirs, protocol, stream, role, () -> leave(socket));
             started = true;
         } catch (IOException | RuntimeException e) {
             LOG.debug(

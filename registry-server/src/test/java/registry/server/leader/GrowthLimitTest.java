@@ -16,7 +16,6 @@ import registry.api.Session;
 import registry.api.Txn;
 import registry.api.json.Json;
 import registry.api.os.HeapUse;
-import registry.server.TestServer.FakeMembers;
 import registry.server.catalog.CatalogOp;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
@@ -41,14 +40,13 @@ class GrowthLimitTest {
     private final Fsm fsm =
             new Fsm(store, () -> 0, () -> {}, () -> {}, line -> {}, HeapUse.ofProcess());
     private final LocalConsensus consensus = new LocalConsensus(fsm);
-    private final FakeMembers members = new FakeMembers();
+
     private long live = 20 * MB;
     private final GrowthLimit limit =
             new GrowthLimit(
                     new LogProposer(consensus, fsm, () -> 0),
                     store,
                     consensus,
-                    members,
                     new HeapUse(
                             40 * MB,
                             () -> live,
@@ -161,14 +159,12 @@ class GrowthLimitTest {
     void theSmallestHeapOfAVoterCounts() {
         live = 25 * MB;
         assertThat(limit.propose(set("new", 1))).isEqualTo(true);
-        // Not known to gossip yet.
-        members.put("n1", "127.0.0.1", 8300, Members.State.ALIVE, "id-1");
-        // No voter.
-        members.put("n2", "127.0.0.1", 8300, Members.State.ALIVE, "id-2", Map.of("heap", "5 full"));
+        // This server is not a voter.
+        consensus.reportFacts("id-2", Map.of("heap", "5 full"));
         assertThat(limit.propose(set("newer", 1))).isEqualTo(true);
 
         for (String heap : List.of("32", "100 full")) {
-            members.put("n1", "127.0.0.1", 8300, Members.State.ALIVE, "id-1", Map.of("heap", heap));
+            consensus.reportFacts("id-1", Map.of("heap", heap));
             refused(set("newest", 1), "\"n1\"");
         }
     }

@@ -8,13 +8,16 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import registry.api.ApiException;
+import registry.api.HealthCheck;
 import registry.server.TestServer;
 import registry.server.acl.Authorizer;
 import registry.server.acl.DefaultPolicy;
@@ -101,6 +104,74 @@ class NodeTokenBinderTest {
         assertRefused("first", "web");
     }
 
+    @ParameterizedTest
+    @EnumSource(names = {"ALIVE", "LEAVING", "FAILED", "LEFT"})
+    void inventedMemberCannotTakeOverOrRemoveExternalNode(Members.State state) {
+        CurrentToken.as(
+                "root", () -> test.register("{\"Node\": \"db\", \"Address\": \"10.0.0.5\"}"));
+        member("db", ANOTHER, state, Map.of(Tokens.NODE_FACT, Tokens.digest("forged")));
+        awaitReconciliation();
+
+        assertThatThrownBy(() -> writes("forged", "db"))
+                .hasMessageMatching("(?s).*(Permission denied|ACL not found).*");
+        assertThat(CatalogTable.node(state(), "db").address()).isEqualTo("10.0.0.5");
+        assertThat(CatalogTable.check(state(), "db", HealthCheck.SERF_HEALTH)).isNull();
+    }
+
+    @Test
+    void inventedMemberCannotRenameExternalNodeByItsId() {
+        CurrentToken.as(
+                "root",
+                () ->
+                        test.register(
+                                "{\"Node\": \"db\", \"ID\": \"%s\", \"Address\": \"10.0.0.5\"}"
+                                        .formatted(ANOTHER)));
+        announce("invented", ANOTHER, "forged");
+        awaitReconciliation();
+
+        assertThat(CatalogTable.node(state(), "db")).isNotNull();
+    }
+
+    @Test
+    void onlyTheAgentsTokenMovesBoundNode() {
+        test.members.put(
+                "web",
+                "10.6.6.6",
+                0,
+                Members.State.ALIVE,
+                WEB,
+                Map.of(Tokens.NODE_FACT, Tokens.digest("first")));
+        await().until(() -> {
+            test.nanos.addAndGet(CatalogMembers.CONFIRMATION_DELAY.toNanos());
+            return serfHealth("web").equals(HealthCheck.CRITICAL);
+        });
+        assertThat(CatalogTable.node(state(), "web").address()).isEqualTo("10.0.0.1");
+
+        CurrentToken.as(
+                "first",
+                () ->
+                        test.register(
+                                "{\"Node\": \"web\", \"ID\": \"%s\", \"Address\": \"10.6.6.6\"}"
+                                        .formatted(WEB)));
+        await().until(() -> serfHealth("web").equals(HealthCheck.PASSING));
+    }
+
+    @Test
+    void memberThatCopiesDigestDoesNotTakeAwayTheAgentsPermissions() {
+        announce("a-first-by-name", ANOTHER, "first");
+        assertThat(writes("first", "web")).isTrue();
+    }
+
+    private String serfHealth(String node) {
+        return CatalogTable.check(state(), node, HealthCheck.SERF_HEALTH).status();
+    }
+
+    /** Waits until the leader has processed every member that was added before this call. */
+    private void awaitReconciliation() {
+        announce("zz-marker", "aaaaaaaa-1111-2222-3333-444444444403", "marker");
+        awaitBound("zz-marker", "marker");
+    }
+
     @Test
     void nameInAnotherCaseIsTheSameNode() {
         announce("WEB", ANOTHER, "second");
@@ -127,7 +198,9 @@ class NodeTokenBinderTest {
 
     @Test
     void secretIsPartOfTheServersSnapshots() {
-        var tokens = new Tokens("dc1", DefaultPolicy.DENY, _ -> Optional.of("web"));
+        var tokens =
+                new Tokens(
+                        "dc1", DefaultPolicy.DENY, _ -> List.of(new Tokens.Claim("web", "", true)));
 
         assertThat(tokens.resolve(state(), "first").accessor()).isEqualTo("node web");
         assertThat(tokens.resolve(state(), "second").accessor()).isEqualTo(Authorizer.ANONYMOUS);
@@ -137,7 +210,7 @@ class NodeTokenBinderTest {
     void agentOfAnEarlierVersionIsBoundWhenItAnnouncesASecret() {
         member("old", ANOTHER, Members.State.ALIVE, Map.of());
         await().until(() -> CatalogTable.node(state(), "old") != null);
-        announce("db", "", "third");
+        announce("db", "aaaaaaaa-1111-2222-3333-444444444404", "third");
         awaitBound("db", "third");
         assertThat(AclTables.boundTo(state(), "old")).isNull();
 

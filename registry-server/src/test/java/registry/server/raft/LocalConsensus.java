@@ -2,6 +2,7 @@ package registry.server.raft;
 
 import java.util.ArrayDeque;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -157,4 +158,26 @@ public final class LocalConsensus implements Consensus {
 
     @Override
     public void close() {}
+
+    private volatile Map<String, Map<String, String>> reportedFacts = Map.of();
+
+    public void reportFacts(String nodeId, Map<String, String> facts) {
+        reportedFacts = Map.of(nodeId, facts);
+    }
+
+    @Override
+    public Map<String, Map<String, String>> reportedFacts() {
+        return reportedFacts;
+    }
+
+    private volatile String clusterId = "";
+
+    public void setClusterId(String id) {
+        clusterId = id;
+    }
+
+    @Override
+    public String clusterId() {
+        return clusterId;
+    }
 }

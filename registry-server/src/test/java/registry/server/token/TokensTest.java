@@ -2,7 +2,7 @@ package registry.server.token;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.Optional;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import registry.server.acl.Authorizer;
 import registry.server.acl.DefaultPolicy;
@@ -13,7 +13,9 @@ import registry.server.state.State;
 final class TokensTest {
     @Test
     void agentThatCannotBeTrustedHasTheRightsOfTheAnonymousToken() {
-        var tokens = new Tokens("dc1", DefaultPolicy.DENY, _ -> Optional.of(""));
+        var tokens =
+                new Tokens(
+                        "dc1", DefaultPolicy.DENY, _ -> List.of(new Tokens.Claim("n1", "", false)));
 
         assertThat(tokens.resolve(State.empty(), "announced").accessor())
                 .isEqualTo(Authorizer.ANONYMOUS);
@@ -29,7 +31,7 @@ final class TokensTest {
     }
 
     private static Authorizer agent(DefaultPolicy defaultPolicy) {
-        return new Tokens("dc1", defaultPolicy, _ -> Optional.of("n1"))
+        return new Tokens("dc1", defaultPolicy, _ -> List.of(new Tokens.Claim("n1", "", true)))
                 .resolve(State.empty(), "announced");
     }
 }

@@ -177,8 +177,8 @@ class TransportTest {
                 hub("", service("y", request -> {}))
                         .dial("", service("y", request -> {}), () -> address, 50);
         opened.add(young);
-        link(young);
         link(dial("server"));
+        assertThat(young.connection()).as("a peer without a cluster").isNull();
         assertThat(foreign.connection()).isNull();
         assertThat(mistaken.connection()).isNull();
     }

@@ -31,6 +31,7 @@ record HealthRoutes(ReadHandler reads) {
                 ServerRequest.now(ServerRequest.HEALTH_SUMMARY, "", request.query().only("service"))
                         .withToken(request.token());
         ServerClient servers = reads.servers(request);
+        String cause = "";
         for (Consistency each : List.of(Consistency.DEFAULT, Consistency.STALE)) {
             try {
                 byte[] json = servers.read(wanted.with(each), PATIENCE).body();
@@ -40,10 +41,15 @@ record HealthRoutes(ReadHandler reads) {
                         && e.kind() != ApiException.Kind.TIMEOUT) {
                     throw e;
                 }
+                cause = e.text();
             }
         }
         throw new ApiException(
                 ApiException.Kind.NO_LEADER,
-                "No server answers this agent: " + String.join(", ", servers.peers()));
+                "No server answers this agent: "
+                        + String.join(", ", servers.peers())
+                        + " ("
+                        + cause
+                        + ")");
     }
 }

@@ -1,0 +1,217 @@
+package registry.agent.rpc;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.agent.rpc.ClusterSelector.Selection;
+import registry.api.json.Json;
+import registry.api.os.DurableFiles;
+import registry.server.cluster.ServerIdentity;
+import registry.server.cluster.ServerMonitor;
+import registry.server.encryption.Keyring;
+import registry.server.leader.Members;
+import registry.server.transport.Transport;
+import registry.server.transport.TransportTls;
+
+/**
+ * Binds a client agent to one cluster. The transport uses the cluster's ID in every handshake, so
+ * requests reach only servers of that cluster.
+ *
+ * <p>While gossip shows only the agent's own cluster, this class is idle. Otherwise its thread
+ * requests the identity of each server and lets {@link ClusterSelector} decide.
+ */
+public final class ClusterBinding implements AutoCloseable {
+    /** The file with the cluster ID, relative to the data directory. */
+    public static final String FILE = "serf/cluster.json";
+
+    private static final long POLL_INTERVAL_MILLIS = 500;
+    private static final Logger log = LoggerFactory.getLogger(ClusterBinding.class);
+
+    private final @Nullable Path file;
+    private final Members members;
+    private final ClusterSelector selector;
+    private final Transport transport;
+    private final ServerMonitor monitor;
+    private final Semaphore changed = new Semaphore(0);
+    private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
+    private final Thread thread = Thread.ofVirtual().name("cluster-binding").unstarted(this::run);
+
+    /** Writes the file in order, on a thread that may wait for a hung disk. */
+    private final ExecutorService fileWriter =
+            new ThreadPoolExecutor(
+                    0,
+                    1,
+                    0,
+                    TimeUnit.SECONDS,
+                    new LinkedBlockingQueue<>(),
+                    Thread.ofPlatform().daemon().name("cluster-file").factory(),
+                    new ThreadPoolExecutor.DiscardPolicy());
+
+    private volatile Selection selection;
+
+    /**
+     * Reads the stored cluster ID and starts to follow gossip.
+     *
+     * @param file where the cluster ID is stored; null to keep it in memory
+     * @param tls null for connections without TLS
+     */
+    public ClusterBinding(
+            @Nullable Path file,
+            Members members,
+            String datacenter,
+            String nodeId,
+            @Nullable TransportTls tls,
+            Keyring keys) {
+        this.file = file;
+        this.members = members;
+        selection = read(file);
+        selector = new ClusterSelector(selection, System.nanoTime());
+        transport = new Transport(this::clusterId, tls, keys);
+        monitor = new ServerMonitor(transport, datacenter, nodeId, changed::release);
+        members.onChange(changed::release);
+        thread.start();
+    }
+
+    private static Selection read(@Nullable Path file) {
+        if (file == null || !Files.exists(file)) {
+            return Selection.NONE;
+        }
+        try {
+            return Json.read(Files.readAllBytes(file), Selection.class);
+        } catch (IOException | UncheckedIOException e) {
+            log.warn(
+                    "failed to read the cluster ID, using the cluster at the join address: file={} error=\"{}\"",
+                    file,
+                    DurableFiles.reason(e));
+            return Selection.NONE;
+        }
+    }
+
+    /** Returns the ID of the agent's cluster, or an empty string until one has been selected. */
+    public String clusterId() {
+        return selection.clusterId();
+    }
+
+    /** Returns the transport that connects only to this cluster. This object closes it. */
+    Transport transport() {
+        return transport;
+    }
+
+    /** Calls the listener now, and again whenever the cluster ID changes. It must not block. */
+    public void onChange(Runnable listener) {
+        listeners.add(listener);
+        listener.run();
+    }
+
+    /** Returns why the agent does not use the servers that respond, if any do. */
+    Optional<String> problem() {
+        List<ServerIdentity> responding =
+                monitor.responses().stream().map(ServerMonitor.Response::server).toList();
+        String own = clusterId();
+        if (responding.isEmpty()
+                || !own.isEmpty()
+                        && responding.stream().anyMatch(server -> server.clusterId().equals(own))) {
+            return Optional.empty();
+        }
+        String others =
+                responding.stream()
+                        .filter(server -> !server.clusterId().isEmpty())
+                        .map(server ->
+                                "%s (%s) belongs to cluster %s"
+                                        .formatted(
+                                                server.name(),
+                                                server.address(),
+                                                server.clusterId()))
+                        .sorted()
+                        .collect(Collectors.joining(", "));
+        if (others.isEmpty()) {
+            return Optional.of("the servers that respond have not formed a cluster yet");
+        }
+        return Optional.of(
+                own.isEmpty()
+                        ? "this agent has not selected a cluster: %s. Set retry_join to the servers of one cluster"
+                                .formatted(others)
+                        : "this agent belongs to cluster %s, whose servers do not respond, and %s. To move this agent, run \"registry leave\" and start it again with retry_join set to the servers of the other cluster"
+                                .formatted(own, others));
+    }
+
+    private void run() {
+        try {
+            boolean wasSettled = false;
+            while (true) {
+                if (wasSettled) {
+                    // The time spent idle does not count as silence of the agent's own servers.
+                    selector.ownServersAreAlive(System.nanoTime());
+                }
+                wasSettled = update();
+                if (wasSettled) {
+                    changed.acquire();
+                } else {
+                    changed.tryAcquire(POLL_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+                }
+                changed.drainPermits();
+            }
+        } catch (InterruptedException closed) {
+            monitor.close();
+        }
+    }
+
+    /** Returns whether there is nothing to decide until gossip changes. */
+    private boolean update() {
+        List<Members.Peer> all = members.all();
+        selector.update(all, members.joinTargets(), monitor.responses(), System.nanoTime());
+        Selection before = selection;
+        Selection next = selector.selection();
+        if (!next.equals(before)) {
+            selection = next;
+            fileWriter.execute(() -> write(next));
+        }
+        if (!next.clusterId().equals(before.clusterId())) {
+            listeners.forEach(Runnable::run);
+        }
+        boolean isSettled = selector.isSettled(all);
+        monitor.poll(isSettled ? Set.of() : ServerMonitor.proposedAddresses(all).keySet());
+        return isSettled;
+    }
+
+    private void write(Selection next) {
+        try {
+            if (file != null) {
+                DurableFiles.replace(file, Json.write(next));
+            }
+        } catch (IOException e) {
+            log.warn(
+                    "failed to store the cluster ID: file={} error=\"{}\"",
+                    file,
+                    DurableFiles.reason(e));
+        }
+    }
+
+    /** Clears the stored cluster ID, so that the next start selects a cluster again. Blocks. */
+    public void forget() {
+        thread.interrupt();
+        fileWriter.execute(() -> write(Selection.NONE));
+        fileWriter.close();
+    }
+
+    @Override
+    public void close() {
+        thread.interrupt();
+        fileWriter.shutdown();
+        transport.close();
+    }
+}

@@ -1,0 +1,241 @@
+package registry.agent.rpc;
+
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SequencedSet;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.server.cluster.ServerIdentity;
+import registry.server.cluster.ServerMonitor.Response;
+import registry.server.leader.Members;
+import registry.server.raft.Predecessor;
+
+/**
+ * Decides which cluster a client agent belongs to.
+ *
+ * <ol>
+ *   <li>An agent without a cluster takes the one at its join addresses, or the only one that is
+ *       visible.
+ *   <li>An agent follows a cluster that was recovered from its own with {@code peers.json}, once
+ *       its own servers have been silent for {@link #SUCCESSOR_TIMEOUT}. It never goes back.
+ *   <li>An agent adopts any other cluster only if its own servers have been silent for {@link
+ *       #ADOPTION_TIMEOUT}, and a server of that cluster is at one of its join addresses.
+ *   <li>A cluster whose servers responded at the same time as the agent's own is never adopted. For
+ *       a successor, this applies only if its claim is {@linkplain ServerIdentity#disproves
+ *       disproved}.
+ * </ol>
+ *
+ * <p>The class has no clock and does no I/O. Times are those of {@link System#nanoTime}. Not
+ * thread-safe.
+ */
+final class ClusterSelector {
+    static final Duration ADOPTION_TIMEOUT = Duration.ofSeconds(15);
+    static final Duration SUCCESSOR_TIMEOUT = Duration.ofSeconds(5);
+
+    private static final int MAX_REJECTED = 256;
+    private static final Logger log = LoggerFactory.getLogger(ClusterSelector.class);
+
+    /**
+     * The state that survives a restart.
+     *
+     * @param clusterId empty until the agent has selected a cluster
+     * @param rejected the clusters that are never adopted automatically, oldest first
+     */
+    record Selection(String clusterId, List<String> rejected) {
+        static final Selection NONE = new Selection("", List.of());
+    }
+
+    private final SequencedSet<String> rejected;
+
+    /** When each of the other clusters that are responding was first seen. */
+    private final Map<String, Long> firstSeen = new HashMap<>();
+
+    private String clusterId;
+    private long ownSeenAt;
+
+    ClusterSelector(Selection stored, long now) {
+        clusterId = stored.clusterId();
+        rejected = new LinkedHashSet<>(stored.rejected());
+        ownSeenAt = now;
+    }
+
+    Selection selection() {
+        return new Selection(clusterId, List.copyOf(rejected));
+    }
+
+    /** Records that the agent's own servers were alive until now, although none was asked. */
+    void ownServersAreAlive(long now) {
+        ownSeenAt = now;
+    }
+
+    /** Returns whether gossip shows live servers of this agent's cluster, and of no other. */
+    boolean isSettled(List<Members.Peer> members) {
+        return gossipedClusters(members).equals(Set.of(clusterId));
+    }
+
+    private static Set<String> gossipedClusters(List<Members.Peer> members) {
+        return members.stream()
+                .filter(member -> member.server() && member.state() == Members.State.ALIVE)
+                .map(Members.Peer::clusterId)
+                .filter(id -> !id.isEmpty())
+                .collect(Collectors.toSet());
+    }
+
+    /**
+     * Updates the selection.
+     *
+     * @param joinTargets the IDs of the nodes at the agent's join addresses
+     * @param responses the servers that respond on the RPC port; may be empty while {@link
+     *     #isSettled}
+     */
+    void update(
+            List<Members.Peer> members,
+            Set<String> joinTargets,
+            List<Response> responses,
+            long now) {
+        List<ServerIdentity> others =
+                responses.stream()
+                        .map(Response::server)
+                        .filter(server ->
+                                !server.clusterId().isEmpty()
+                                        && !server.clusterId().equals(clusterId))
+                        .toList();
+        if (clusterId.isEmpty()) {
+            firstCluster(members, joinTargets, others)
+                    .ifPresent(first -> {
+                        log.info("joined cluster: cluster_id={}", first);
+                        select(first, now);
+                    });
+            return;
+        }
+        List<Response> own =
+                responses.stream()
+                        .filter(response -> response.server().clusterId().equals(clusterId))
+                        .toList();
+        if (!own.isEmpty()) {
+            ownSeenAt = now;
+        }
+        firstSeen.keySet().retainAll(others.stream().map(ServerIdentity::clusterId).toList());
+        others.forEach(other -> rejectIfConcurrent(other, own, now));
+
+        long silence = now - ownSeenAt;
+        for (ServerIdentity other : others) {
+            if (silence >= SUCCESSOR_TIMEOUT.toNanos()
+                    && other.claimOn(clusterId).isPresent()
+                    && !rejected.contains(other.clusterId())) {
+                log.warn(
+                        "following the cluster that was recovered with peers.json: cluster_id={} previous_cluster_id={} server={}",
+                        other.clusterId(),
+                        clusterId,
+                        other.name());
+                switchTo(other, now);
+                return;
+            }
+        }
+        for (ServerIdentity other : others) {
+            if (silence >= ADOPTION_TIMEOUT.toNanos()
+                    && joinTargets.contains(other.nodeId())
+                    && !rejected.contains(other.clusterId())) {
+                log.warn(
+                        "adopting the cluster at a join address, because no server of the previous cluster responds: cluster_id={} previous_cluster_id={} server={}",
+                        other.clusterId(),
+                        clusterId,
+                        other.name());
+                switchTo(other, now);
+                return;
+            }
+        }
+    }
+
+    private void switchTo(ServerIdentity server, long now) {
+        server.predecessors().forEach(predecessor -> reject(predecessor.clusterId()));
+        select(server.clusterId(), now);
+    }
+
+    private void select(String id, long now) {
+        clusterId = id;
+        ownSeenAt = now;
+        firstSeen.clear();
+    }
+
+    /** Rejects a cluster if one of the agent's own servers has responded since it appeared. */
+    private void rejectIfConcurrent(ServerIdentity other, List<Response> own, long now) {
+        long since = firstSeen.computeIfAbsent(other.clusterId(), _ -> now);
+        Optional<Predecessor> claim = other.claimOn(clusterId);
+        boolean isConcurrent =
+                own.stream()
+                        .anyMatch(response ->
+                                response.requestedAt() - since > 0
+                                        && claim.map(response.server()::disproves).orElse(true));
+        if (isConcurrent && reject(other.clusterId())) {
+            log.warn(
+                    "ignoring server of another cluster: server={} address={} cluster_id={} local_cluster_id={}",
+                    other.name(),
+                    other.address(),
+                    other.clusterId(),
+                    clusterId);
+        }
+    }
+
+    private boolean reject(String id) {
+        boolean isNew = rejected.add(id);
+        if (rejected.size() > MAX_REJECTED) {
+            rejected.removeFirst();
+        }
+        return isNew;
+    }
+
+    /**
+     * Returns the cluster that most join addresses lead to, or the only visible cluster if no join
+     * address leads to one. A tie is decided by the number of servers. The cluster must have a
+     * server that responds.
+     */
+    private static Optional<String> firstCluster(
+            List<Members.Peer> members, Set<String> joinTargets, List<ServerIdentity> responding) {
+        Map<String, String> clusterOfNode = new HashMap<>();
+        Map<String, String> clusterOfServer = new HashMap<>();
+        for (Members.Peer member : members) {
+            if (member.state() == Members.State.ALIVE && !member.clusterId().isEmpty()) {
+                (member.server() ? clusterOfServer : clusterOfNode)
+                        .put(member.id(), member.clusterId());
+            }
+        }
+        responding.forEach(server -> clusterOfServer.put(server.nodeId(), server.clusterId()));
+        clusterOfNode.putAll(clusterOfServer);
+        List<String> atJoinAddresses =
+                joinTargets.stream()
+                        .map(clusterOfNode::get)
+                        .filter(clusterOfServer::containsValue)
+                        .toList();
+
+        Set<String> candidates =
+                new HashSet<>(
+                        atJoinAddresses.isEmpty() ? clusterOfServer.values() : atJoinAddresses);
+        if (!atJoinAddresses.isEmpty()) {
+            retainMostFrequent(candidates, atJoinAddresses);
+            retainMostFrequent(candidates, clusterOfServer.values());
+        }
+        return responding.stream()
+                .map(ServerIdentity::clusterId)
+                .filter(id -> candidates.equals(Set.of(id)))
+                .findFirst();
+    }
+
+    private static void retainMostFrequent(Set<String> candidates, Collection<String> occurrences) {
+        int most =
+                candidates.stream()
+                        .mapToInt(id -> Collections.frequency(occurrences, id))
+                        .max()
+                        .orElse(0);
+        candidates.removeIf(id -> Collections.frequency(occurrences, id) < most);
+    }
+}

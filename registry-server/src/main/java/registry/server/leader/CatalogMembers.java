@@ -1,0 +1,180 @@
+package registry.server.leader;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.api.HealthCheck;
+import registry.api.Node;
+import registry.api.os.LogLimit;
+import registry.server.catalog.CatalogTable;
+import registry.server.leader.Members.Peer;
+import registry.server.raft.Consensus;
+import registry.server.state.Keys;
+import registry.server.state.State;
+import registry.server.state.StateStore;
+import registry.server.state.StateView;
+import registry.server.token.AclTables;
+
+/**
+ * The gossip members as they apply to this cluster's catalog. Gossip can contain members of other
+ * clusters and forged records, so this view changes the following members:
+ *
+ * <ul>
+ *   <li>A member of another cluster has left.
+ *   <li>A member without a cluster is not registered while two clusters are visible.
+ *   <li>A member that has the name of an external node, which has no agent, cannot fail or remove
+ *       that node. With ACLs enabled, it cannot take the node over either.
+ *   <li>A member cannot move a node that is bound to an agent's token. The node has failed until
+ *       the agent has registered its new address with that token.
+ * </ul>
+ *
+ * <p>The first and the last rule take effect after {@link #CONFIRMATION_DELAY}, which gives the
+ * real member time to refute a forged record. Only the leader's thread uses this class.
+ */
+public final class CatalogMembers implements Members {
+    static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(3);
+
+    private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(1);
+    private static final Logger log = LoggerFactory.getLogger(CatalogMembers.class);
+
+    private final Members gossip;
+    private final StateStore store;
+    private final ClusterMembers cluster;
+    private final boolean aclEnabled;
+    private final LongSupplier nanoTime;
+    private final LogLimit warnings = new LogLimit(Duration.ofMinutes(10));
+
+    /** Since when each member has contradicted the catalog, by name. */
+    private Map<String, Long> conflictSince = Map.of();
+
+    public CatalogMembers(
+            Members gossip,
+            StateStore store,
+            Consensus consensus,
+            boolean aclEnabled,
+            LongSupplier nanoTime) {
+        this.gossip = gossip;
+        this.store = store;
+        this.cluster = new ClusterMembers(consensus);
+        this.aclEnabled = aclEnabled;
+        this.nanoTime = nanoTime;
+    }
+
+    /** Shortens the delay until the next reconciliation while a member contradicts the catalog. */
+    public Duration limitDelay(Duration delay) {
+        return conflictSince.isEmpty() || delay.compareTo(RECHECK_INTERVAL) < 0
+                ? delay
+                : RECHECK_INTERVAL;
+    }
+
+    @Override
+    public List<Peer> all() {
+        StateView catalog = store.current();
+        List<Peer> members = gossip.all();
+        boolean seesOtherCluster = cluster.foreign(members).stream().anyMatch(Peer::server);
+        Map<String, Long> conflicts = new HashMap<>();
+        List<Peer> view = new ArrayList<>();
+        for (Peer member : members) {
+            Node node = CatalogTable.node(catalog, member.name());
+            boolean isAlive = member.state() == State.ALIVE;
+            if (isAlive && aclEnabled && claimsExternalNode(catalog, node, member)) {
+                warn(
+                        member,
+                        "the catalog has an external node with its name or ID; deregister that node, or give the agent a token that may write it");
+            } else if (!isAlive) {
+                if (!isExternal(catalog, node, member)) {
+                    view.add(member);
+                }
+            } else if (cluster.isForeign(member)) {
+                if (node != null && !isExternal(catalog, node, member)) {
+                    view.add(afterConfirmation(member, State.LEFT, conflicts));
+                }
+            } else if (seesOtherCluster && member.clusterId().isEmpty()) {
+                view.add(withState(member, State.STARTING));
+            } else if (node != null
+                    && !node.address().equals(member.address())
+                    && AclTables.boundTo(catalog, node.node()) != null) {
+                view.add(afterConfirmation(member, State.FAILED, conflicts));
+            } else {
+                view.add(member);
+            }
+        }
+        conflictSince = conflicts;
+        return view;
+    }
+
+    /** Returns whether a node was registered through the API and does not belong to this member. */
+    private static boolean isExternal(StateView catalog, @Nullable Node node, Peer member) {
+        return node != null
+                && !hasAgent(catalog, node)
+                && (node.id().isEmpty() || !node.id().equals(Keys.fold(member.id())));
+    }
+
+    private static boolean claimsExternalNode(StateView catalog, @Nullable Node node, Peer member) {
+        Node withSameId = CatalogTable.nodeById(catalog, member.id());
+        return isExternal(catalog, node, member)
+                || withSameId != null
+                        && !hasAgent(catalog, withSameId)
+                        && !withSameId.node().equalsIgnoreCase(member.name());
+    }
+
+    private static boolean hasAgent(StateView catalog, Node node) {
+        return CatalogTable.check(catalog, node.node(), HealthCheck.SERF_HEALTH) != null
+                || AclTables.boundTo(catalog, node.node()) != null;
+    }
+
+    /** Leaves the member's node unchanged until the conflict has lasted for the delay. */
+    private Peer afterConfirmation(Peer member, State confirmed, Map<String, Long> conflicts) {
+        long now = nanoTime.getAsLong();
+        long since = conflictSince.getOrDefault(member.name(), now);
+        conflicts.put(member.name(), since);
+        if (now - since < CONFIRMATION_DELAY.toNanos()) {
+            return withState(member, State.STARTING);
+        }
+        if (confirmed == State.FAILED) {
+            warn(
+                    member,
+                    "its node is bound to an agent's token and has another address; if the host was reinstalled, deregister the node");
+        }
+        return withState(member, confirmed);
+    }
+
+    private void warn(Peer member, String reason) {
+        if (warnings.allows(member.name())) {
+            log.warn(
+                    "member not registered in the catalog: node={} address={} reason=\"{}\"",
+                    member.name(),
+                    member.address(),
+                    reason);
+        }
+    }
+
+    private static Peer withState(Peer member, State state) {
+        return new Peer(
+                member.id(),
+                member.name(),
+                member.address(),
+                member.server(),
+                member.rpcPort(),
+                state,
+                member.tags(),
+                member.facts());
+    }
+
+    @Override
+    public void onChange(Runnable listener) {
+        gossip.onChange(listener);
+    }
+
+    @Override
+    public void publish(SortedMap<String, String> facts) {
+        gossip.publish(facts);
+    }
+}

@@ -1,0 +1,71 @@
+package registry.server.leader;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import registry.server.TestServer;
+import registry.server.rpc.ServerRequest;
+
+/** Checks what the catalog and the health summary make of the members of another cluster. */
+class CatalogMembersTest {
+    @AutoClose private final TestServer test = new TestServer();
+
+    @BeforeEach
+    void joinCluster() {
+        test.consensus.setClusterId("ours");
+    }
+
+    private void member(String name, int rpcPort, String clusterId) {
+        String id = UUID.nameUUIDFromBytes(name.getBytes(UTF_8)).toString();
+        test.members.put(
+                name,
+                "10.0.0.1",
+                rpcPort,
+                Members.State.ALIVE,
+                id,
+                Map.of(Members.CLUSTER_ID, clusterId));
+    }
+
+    private List<String> nodes() {
+        return test.list("GET /v1/catalog/nodes", "", "Node");
+    }
+
+    @Test
+    void membersOfAnotherClusterAreReportedAndNotRegistered() {
+        member("stray", 8300, "theirs");
+        member("stray-client", 0, "theirs");
+        member("undecided", 0, "");
+        member("web", 0, "ours");
+
+        await().untilAsserted(() -> assertThat(nodes()).contains("web"));
+        assertThat(nodes()).doesNotContain("stray", "stray-client", "undecided");
+        await().untilAsserted(() ->
+                assertThat(test.text(ServerRequest.HEALTH_SUMMARY, ""))
+                        .startsWith("{\"State\":\"down\"")
+                        .contains(
+                                "two clusters",
+                                "stray (10.0.0.1)",
+                                "stray-client (10.0.0.1)",
+                                "registry leave"));
+    }
+
+    @Test
+    void memberThatMovesToAnotherClusterIsDeregisteredAfterTheDelay() {
+        member("web", 0, "ours");
+        await().untilAsserted(() -> assertThat(nodes()).contains("web"));
+
+        member("web", 0, "theirs");
+        member("marker", 0, "ours");
+        await().untilAsserted(() -> assertThat(nodes()).contains("web", "marker"));
+
+        test.nanos.addAndGet(CatalogMembers.CONFIRMATION_DELAY.toNanos());
+        await().untilAsserted(() -> assertThat(nodes()).doesNotContain("web"));
+    }
+}
