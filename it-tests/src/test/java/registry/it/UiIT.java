@@ -5,6 +5,8 @@ import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -19,6 +21,7 @@ import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
@@ -35,6 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(120)
 final class UiIT {
     private static final HttpClient HTTP = HttpClient.newHttpClient();
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static LauncherProcess agent;
     private static Browser browser;
 
@@ -138,6 +142,72 @@ final class UiIT {
         browser.tabTo("dialog button.do");
         browser.press("Enter");
         browser.awaitText(".facts", "There is no such key yet");
+    }
+
+    @Test
+    void savingAKeyKeepsItsFlagsAndLineEndings() throws Exception {
+        String flags = Long.toUnsignedString(-3);
+        put("/v1/kv/exact?flags=" + flags, "a\r\nb\r\n");
+        open("#/key/exact");
+        browser.awaitTrue("document.querySelector('textarea')?.value.startsWith('a')");
+        browser.tabTo("textarea");
+        browser.type("c");
+        browser.tabTo("button.do");
+        browser.press("Enter");
+        browser.awaitTrue("document.querySelector('button.do').disabled");
+
+        assertThat(get("/v1/kv/exact")).contains("\"Flags\":" + flags, base64("a\r\nb\r\nc"));
+        send("DELETE", "/v1/kv/exact", "");
+    }
+
+    @Test
+    void savingAPolicyChangesOnlyItsRules() throws Exception {
+        try (LauncherProcess secured =
+                LauncherProcess.agent()
+                        .with("ui_config", Map.of("enabled", true))
+                        .denyByDefault("initial_management", "root")
+                        .start()) {
+            String id = putPolicy(secured, "", "created", "# first").get("ID").asText();
+            browser.open("http://" + secured.http() + "/ui/#/");
+            browser.awaitTrue(
+                    "location.host === '%s' && !!document.querySelector('h1')"
+                            .formatted(secured.http()));
+            browser.value("sessionStorage.setItem('X-Consul-Token', 'root')");
+            browser.open("http://" + secured.http() + "/ui/?signed-in#/access");
+            String editor =
+                    "[...document.querySelectorAll('details')].find(each => each.innerText.includes('limited'))";
+            browser.awaitTrue(editor + " !== undefined");
+            browser.value(editor + ".querySelector('summary').click()");
+            browser.awaitTrue(
+                    "document.querySelector('details[open] textarea')?.value === '# first'");
+            browser.value("document.querySelector('details[open] textarea').focus()");
+            browser.type(" edited");
+
+            putPolicy(secured, "/" + id, "changed while the editor was open", "# second");
+            browser.press("Tab", "Enter");
+            browser.awaitText("details[open] [role=status]", "The current rules are: # second");
+            browser.press("Enter");
+            browser.awaitText("details[open] [role=status]", "Saved");
+
+            assertThat(secured.client().get("/v1/acl/policy/" + id, TIMEOUT).text())
+                    .contains(
+                            "\"Rules\":\"# first edited\"",
+                            "\"Datacenters\":[\"dc1\"]",
+                            "\"Description\":\"changed while the editor was open\"");
+            browser.open("about:blank");
+        }
+    }
+
+    private static JsonNode putPolicy(
+            LauncherProcess on, String path, String description, String rules) throws Exception {
+        String policy =
+                """
+                {"Name": "limited", "Description": "%s", "Rules": "%s", "Datacenters": ["dc1"]}
+                """
+                        .formatted(description, rules);
+        var response = on.client().put("/v1/acl/policy" + path, policy.getBytes(UTF_8), TIMEOUT);
+        assertThat(response.status()).as(response.text()).isEqualTo(200);
+        return new ObjectMapper().readTree(response.body());
     }
 
     /** Rows far out of sight would keep a hundred megabytes in the browser. */

@@ -68,21 +68,37 @@ function NewToken({policies}) {
     </form></details>`;
 }
 
-/** The rules of a policy, read when somebody opens it; without an id a new one. */
+/** The editor for a policy's rules, which are loaded when it is opened. Without an id it creates a policy. */
 function Policy({id, name}) {
     const [rules, setRules] = useState(id ? undefined : '');
+    // The stored rules on which the edited text is based.
+    const [baseRules, setBaseRules] = useState();
     const [said, say] = useState('');
-    const open = event => event.target.open && rules === undefined
-        && send('GET', at`/v1/acl/policy/${id}`).then(response => response.json()).then(policy => setRules(policy.Rules), error => say(error.message));
+    const load = () => send('GET', at`/v1/acl/policy/${id}`).then(response => response.json());
+    const open = event => event.target.open && rules === undefined && load().then(policy => {
+        setRules(policy.Rules);
+        setBaseRules(policy.Rules);
+    }, error => say(error.message));
+    // An update replaces the whole policy, so it must include the current value of every other field.
+    const update = async () => {
+        const current = await load();
+        if (current.Rules !== baseRules && current.Rules !== rules) {
+            setBaseRules(current.Rules);
+            throw new Error(`Not saved: the rules were changed by another user. Save again to overwrite them. The current rules are: ${current.Rules}`);
+        }
+        await put(at`/v1/acl/policy/${id}`, {...current, Rules: rules});
+        setBaseRules(rules);
+    };
     const save = event => {
         event.preventDefault();
-        const Name = name ?? new FormData(event.target).get('name');
-        put(id ? at`/v1/acl/policy/${id}` : '/v1/acl/policy', {ID: id, Name, Rules: rules}).then(() => say('Saved'), error => say(error.message));
+        say('');
+        const saved = id ? update() : put('/v1/acl/policy', {Name: new FormData(event.target).get('name'), Rules: rules});
+        saved.then(() => say('Saved'), error => say(error.message));
     };
     return (id || !agent.readOnly) && html`<details class="check" onToggle=${open}><summary>${id ? html`<${Name} of=${name}/>` : 'New policy'}</summary><form onSubmit=${save}>
         ${!id && html`<label>Name <input name="name" required/></label>`}
-        <label>Rules <textarea rows="6" value=${rules} onInput=${event => setRules(event.target.value)} readonly=${agent.readOnly}/></label>
-        ${!agent.readOnly && html`<button>Save</button>`} <span role="status">${clean(said)}</span></form>
+        <label>Rules <textarea rows="6" value=${rules} onInput=${event => setRules(event.target.value)} readonly=${agent.readOnly || rules === undefined}/></label>
+        ${!agent.readOnly && html`<button disabled=${rules === undefined}>Save</button>`} <span role="status">${clean(said)}</span></form>
         ${id && !agent.readOnly && html` <${Action} label="Delete policy" command=${() => `registry acl policy delete -name ${quoted(name)}`} run=${() => send('DELETE', at`/v1/acl/policy/${id}`)}>
             Tokens lose what <b><${Name} of=${name}/></b> allows.</${Action}>`}
     </details>`;

@@ -63,11 +63,21 @@ function hex(bytes) {
 /** What a key and its value become, if nobody has changed them since. Not by the key's path: browsers and agents shorten that of "a//b". */
 async function change(done, step) {
     try {
-        await send('PUT', '/v1/txn', {body: JSON.stringify([{KV: step}])});
+        // Flags are passed as a string of digits, but the API expects a number.
+        await send('PUT', '/v1/txn', {body: JSON.stringify([{KV: step}]).replace(/"Flags":"(\d+)"/, '"Flags":$1')});
     } catch (error) {
         throw error.status === 409 ? new Error(`Not ${done}: the value has changed meanwhile.`) : error;
     }
 }
+
+/** Returns a key's flags as a string. JSON.parse would round values above 2^53, such as the flags of a lock. */
+async function exactFlags(key) {
+    const body = await (await send('GET', pairOf(key))).text();
+    return /"Flags":\s*(\d+)/.exec(body)[1];
+}
+
+/** Restores CRLF line endings, which a textarea converts to LF, if the original text has no others. */
+const withLineEndingsOf = (original, text) => original.includes('\r\n') && !/(^|[^\r])\n/.test(original) ? text.replace(/\r?\n/g, '\r\n') : text;
 
 const base64 = text => btoa(Array.from(new TextEncoder().encode(text), byte => String.fromCharCode(byte)).join(''));
 
@@ -107,7 +117,7 @@ function Editor({name, pair}) {
     const save = async event => {
         event.preventDefault();
         try {
-            await change('saved', {Verb: 'cas', Key: name, Index: base.index, Flags: pair?.Flags ?? 0, Value: base64(text)});
+            await change('saved', {Verb: 'cas', Key: name, Index: base.index, Flags: pair?.Flags ? await exactFlags(name) : 0, Value: base64(text)});
             setFault('');
         } catch (error) {
             setFault(error.message);
@@ -118,7 +128,7 @@ function Editor({name, pair}) {
     const argument = text.length > 60 || text.includes('\n') ? '@FILE' : clean(quoted(text));
     return html`<form class="editor" onSubmit=${save}>
         <textarea aria-label="Value" spellcheck="false" readonly=${agent.readOnly} rows=${Math.min(30, Math.max(6, text.split('\n').length + 1))}
-            value=${text} onInput=${event => setText(event.target.value)}/>
+            value=${text} onInput=${event => setText(withLineEndingsOf(stored, event.target.value))}/>
         <p class="facts">${facts.filter(Boolean).join(' · ')}
             ${pair?.Session && html` · locked by <a href=${at`#/locks?q=${pair.Session}`}>session ${pair.Session}</a>`}</p>
         ${conflict && html`<section class="fault" role="alert">
