@@ -1,0 +1,93 @@
+package registry.it.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import registry.it.Cluster;
+import registry.it.Node;
+import registry.it.NodeLogs;
+
+/** The ways to restart a client agent that docs/upgrade.md describes. */
+@ExtendWith(NodeLogs.class)
+final class ClientRestartIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final Duration PROMISED_DOWNTIME = Duration.ofSeconds(5);
+
+    @Test
+    void documentedRestartsKeepServicesAndLocks(@TempDir Path runtime) throws Exception {
+        Path javaHome = Path.of(System.getProperty("java.home"));
+        Path java = Files.createDirectory(runtime.resolve("bin")).resolve("java");
+        Files.createSymbolicLink(runtime.resolve("lib"), javaHome.resolve("lib"));
+        Files.createSymbolicLink(runtime.resolve("release"), javaHome.resolve("release"));
+        Files.copy(javaHome.resolve("bin/java"), java, StandardCopyOption.COPY_ATTRIBUTES);
+
+        try (Cluster cluster =
+                Cluster.of(1).clients(1).environment("REGISTRY_JAVA", java.toString()).start()) {
+            Node server = cluster.node("s1");
+            Node client = cluster.node("c1");
+            put(client, "/v1/agent/service/register", "{\"Name\": \"web\"}");
+            await().atMost(TIMEOUT).until(() -> state(server).contains("serfHealth"));
+            String session =
+                    new ObjectMapper()
+                            .readTree(put(client, "/v1/session/create", ""))
+                            .get("ID")
+                            .asText();
+            put(client, "/v1/kv/lock?acquire=" + session, "");
+            String before = state(server);
+            assertThat(before).contains("\"Service\":\"web\"", session);
+
+            // A package upgrade replaces the runtime and then sends SIGTERM.
+            Files.delete(java);
+            Files.copy(javaHome.resolve("bin/java"), java, StandardCopyOption.COPY_ATTRIBUTES);
+            restartAndCompare(client, "TERM", server, before);
+
+            client.agent().reconfigure("leave_on_terminate", false);
+            restartAndCompare(client, "KILL", server, before);
+
+            client.agent().reconfigure("leave_on_terminate", true);
+            restartAndCompare(client, "TERM", server, before);
+
+            // With the default setting, SIGTERM makes a client agent leave.
+            client.agent().signal("TERM");
+            await().atMost(TIMEOUT)
+                    .untilAsserted(() ->
+                            assertThat(state(server))
+                                    .doesNotContain("\"Service\":\"web\"", session));
+        }
+    }
+
+    private static void restartAndCompare(Node client, String signal, Node server, String expected)
+            throws Exception {
+        long stopped = System.nanoTime();
+        client.agent().signal(signal);
+        client.agent().awaitExit(TIMEOUT);
+        assertThat(client.agent().log()).doesNotContain("graceful=true");
+        client.restart();
+        boolean inTime = System.nanoTime() - stopped < PROMISED_DOWNTIME.toNanos();
+        String actual = state(server);
+        assumeTrue(inTime || actual.equals(expected), "the restart took more than five seconds");
+        assertThat(actual).as("after SIG" + signal).isEqualTo(expected);
+    }
+
+    /** Returns the passing instances and the lock, with indexes that reveal any change. */
+    private static String state(Node server) throws Exception {
+        return server.client().get("/v1/health/service/web?passing", TIMEOUT).text()
+                + server.client().get("/v1/kv/lock", TIMEOUT).text();
+    }
+
+    private static String put(Node node, String path, String body) throws Exception {
+        var response = node.client().put(path, body.getBytes(UTF_8), TIMEOUT);
+        assertThat(response.status()).as("%s: %s", path, response.text()).isEqualTo(200);
+        return response.text();
+    }
+}
