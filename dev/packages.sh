@@ -32,6 +32,11 @@ libraries() {
     [ ! -e "$home/lib/$1.cdx.json" ] || cp -p "$home/lib/$1.cdx.json" "$2"
 }
 
+# Copies the files in lib that both launchers use to the directory $1: all except jars, AOT caches and library lists.
+launcher_files() {
+    find "$home/lib" -maxdepth 1 -type f ! -name '.*' ! -name '*.jar' ! -name '*.aot*' ! -name '*.cdx.json' -exec cp -p {} "$1" \;
+}
+
 # A unit of the tarball, for programs in /usr/bin. $2 is the program's manual page.
 unit() {
     sed -e '1,/^\[Unit\]/{/^#/d}' -e 's,/opt/registry/bin/,/usr/bin/,' -e "s,^Documentation=.*,Documentation=man:$2(1)," \
@@ -55,7 +60,8 @@ cp -R packages/agent/. "$agent"
 cp "$home/etc/registry.hcl" "$agent/etc"
 cp -p "$home/bin/registry" "$agent/$lib/bin"
 cp -Rp "$home/runtime" "$agent/$lib"
-cp -Rp "$home/lib/native" "$home/lib/launcher.sh" "$home/lib/version.txt" "$agent/$lib/lib"
+cp -Rp "$home/lib/native" "$agent/$lib/lib"
+launcher_files "$agent/$lib/lib"
 libraries registry-cli "$agent/$lib/lib"
 # Without the cache for client agents alone, which would be a quarter of the package.
 find "$home/lib" -name '*.aot*' ! -name 'client.*' -exec cp -p {} "$agent/$lib/lib" \;
@@ -72,7 +78,7 @@ mkdir -p "$haproxy/usr/bin" "$haproxy/$units" "$haproxy/$completions" "$haproxy/
     "$haproxy/$lib-haproxy/lib"
 cp "$home/etc/registry-haproxy.yaml" "$haproxy/etc"
 cp -p "$home/bin/registry-haproxy" "$haproxy/$lib-haproxy/bin"
-cp -p "$home/lib/launcher.sh" "$home/lib/version.txt" "$haproxy/$lib-haproxy/lib"
+launcher_files "$haproxy/$lib-haproxy/lib"
 libraries haproxy-renderer "$haproxy/$lib-haproxy/lib"
 for jar in $(jars_of haproxy-renderer.jar); do
     cp -p "$home/lib/$jar" "$haproxy/$lib-haproxy/lib"
@@ -106,6 +112,8 @@ deb() {
     package=$1 tree=$out/$1
     shift
     chmod -R u=rwX,go=rX "$tree"
+    # This file can contain an ACL token. The .rpm is built from the same tree.
+    [ "$package" != registry-haproxy ] || chmod 600 "$tree/etc/registry-haproxy.yaml"
     mkdir "$tree/DEBIAN"
     for script in postinst prerm postrm; do
         install -m 755 "packages/deb/$package.$script" "$tree/DEBIAN/$script"

@@ -4,6 +4,7 @@
 
 # The agents to ask, best the one on this machine first; the next is asked when one fails.
 agents: [http://127.0.0.1:8500]
+# If you set a token, make this file readable only by root (chmod 600).
 # token: 6f1b5d5e-...
 # wait: 30s                # the longest hold of a blocking query
 # listen: 127.0.0.1:9199   # /metrics for Prometheus

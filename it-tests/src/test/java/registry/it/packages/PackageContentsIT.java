@@ -1,0 +1,94 @@
+package registry.it.packages;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.it.Launcher;
+
+/** Builds the Debian packages with {@code dev/packages.sh} and inspects the unpacked files. */
+final class PackageContentsIT {
+    /**
+     * Builds the packages in the directory $1 from the distribution $2 and the sources $3. Large
+     * files and the Java runtime are replaced by empty ones, because compressing them takes long.
+     */
+    private static final String BUILD =
+            """
+            cd "$1"
+            for source in dev packages docs README.md CHANGELOG.md pom.xml; do ln -s "$3/$source" .; done
+            cp -a --attributes-only "$2/" home
+            cp -a "$2/bin" "$2/etc" home
+            cp "$2"/lib/*.sh "$2/lib/registry-cli.jar" "$2/lib/haproxy-renderer.jar" home/lib
+            mkdir -p home/runtime/bin
+            cp /bin/true home/runtime/bin/java
+            touch home/lib/server.aot home/lib/cli.aot home/lib/client.aot
+            sh dev/packages.sh home
+            for package in target/packages/*.deb; do dpkg-deb --extract "$package" root; done
+            """;
+
+    private static final Pattern HOME_PATH = Pattern.compile("\\$home/([\\w./-]+)");
+
+    @TempDir private static Path folder;
+
+    @BeforeAll
+    static void buildPackages() throws IOException {
+        assumeTrue(Files.isExecutable(Path.of("/usr/bin/dpkg-deb")), "dpkg-deb is not installed");
+        String distribution = Launcher.home().toRealPath().toString();
+        String sources = Path.of("..").toRealPath().toString();
+        Launcher.Result result =
+                Launcher.run(
+                        List.of(
+                                "sh",
+                                "-ec",
+                                BUILD,
+                                "build",
+                                folder.toString(),
+                                distribution,
+                                sources),
+                        Map.of(
+                                "JAVA_HOME",
+                                System.getProperty("java.home"),
+                                "SOURCE_DATE_EPOCH",
+                                "1"),
+                        "");
+        assertThat(result.exit()).as(result.all()).isZero();
+    }
+
+    /**
+     * @param omitted the one path that is left out on purpose: the optional AOT cache for client
+     *     agents, and RocksDB's libraries, which registry-haproxy does not load
+     */
+    @ParameterizedTest
+    @CsvSource({"registry, lib/client.aot", "registry-haproxy, lib/native"})
+    void packageContainsEveryFileThatItsLauncherNames(String program, String omitted)
+            throws IOException {
+        Path home = folder.resolve("root/usr/lib").resolve(program);
+        String scripts =
+                Files.readString(home.resolve("bin").resolve(program))
+                        + Files.readString(home.resolve("lib/launcher.sh"));
+
+        assertThat(HOME_PATH.matcher(scripts).results().map(match -> match.group(1)).distinct())
+                .contains("lib/java.security")
+                .filteredOn(path -> !Files.exists(home.resolve(path)))
+                .containsExactly(omitted);
+    }
+
+    @Test
+    void configurationThatHoldsTheHaproxyTokenIsReadableOnlyByRoot() throws IOException {
+        Path file = folder.resolve("root/etc/registry-haproxy.yaml");
+
+        assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
+                .isEqualTo("rw-------");
+    }
+}
