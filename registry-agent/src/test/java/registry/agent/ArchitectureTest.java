@@ -8,6 +8,9 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import java.util.Random;
+import java.util.SplittableRandom;
+import java.util.concurrent.ThreadLocalRandom;
 
 /** The walls between the agent's packages: each technology is known at one edge. */
 @AnalyzeClasses(packages = "registry.agent", importOptions = ImportOption.DoNotIncludeTests.class)
@@ -52,6 +55,17 @@ class ArchitectureTest {
                     .should()
                     .dependOnClassesThat()
                     .resideInAnyPackage("io.javalin..", "org.eclipse.jetty..");
+
+    /** These classes create query IDs and secrets, which an attacker must not be able to guess. */
+    @ArchTest
+    static final ArchRule securityCodeUsesNoPredictableRandomNumbers =
+            noClasses()
+                    .that()
+                    .haveNameMatching(
+                            "registry\\.agent\\.(dns\\.Recursors|token\\.|gossip\\.encryption\\.).*")
+                    .should()
+                    .accessClassesThat()
+                    .belongToAnyOf(Random.class, SplittableRandom.class, ThreadLocalRandom.class);
 
     @ArchTest static final ArchRule dnsLibraryStaysInDns = onlyIn("dns", "org.xbill..");
 

@@ -8,6 +8,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.ByteBuffer;
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -16,7 +17,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -49,6 +49,11 @@ final class Recursors {
             new ConcurrentHashMap<>();
     private final ConnectionLimit<CompletableFuture<@Nullable Message>> limit =
             new ConnectionLimit<>(MOST, Integer.MAX_VALUE, waiting -> waiting.complete(null));
+
+    /** Defers loading the security providers until the first query is forwarded. */
+    private static final class Holder {
+        static final SecureRandom RANDOM = new SecureRandom();
+    }
 
     /** What makes two questions the same; names are compared without their case. */
     private record Question(Name name, int type, int dclass, boolean tcp, boolean dnssec) {
@@ -119,7 +124,7 @@ final class Recursors {
     private @Nullable Message askInTurn(Message query, boolean tcp, CompletableFuture<?> answer) {
         var inTurn = new ArrayList<>(addresses);
         if (anyOrder) {
-            Collections.shuffle(inTurn, ThreadLocalRandom.current());
+            Collections.shuffle(inTurn, Holder.RANDOM);
         }
         for (InetSocketAddress address : inTurn) {
             Message good = answer.isDone() ? null : ask(address, query, tcp, answer);
@@ -133,8 +138,8 @@ final class Recursors {
     private @Nullable Message ask(
             InetSocketAddress address, Message query, boolean tcp, CompletableFuture<?> wanted) {
         Message forwarded = query.clone();
-        // Others may know the client's ID.
-        int id = ThreadLocalRandom.current().nextInt(1 << 16);
+        // An attacker who can predict the ID can forge the response (RFC 5452, section 9.2).
+        int id = Holder.RANDOM.nextInt(1 << 16);
         forwarded.getHeader().setID(id);
         try {
             Message answer =
