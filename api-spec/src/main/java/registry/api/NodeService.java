@@ -86,4 +86,19 @@ public record NodeService(
                 created,
                 modified);
     }
+
+    /**
+     * Returns the services for which a {@code connect-proxy} receives traffic; empty for any other
+     * kind. {@code Proxy} is stored as it was sent, so every spelling of the field counts.
+     */
+    public static List<String> proxyDestinations(String kind, @Nullable JsonNode proxy) {
+        if (proxy == null || !kind.equals("connect-proxy")) {
+            return List.of();
+        }
+        return proxy.properties().stream()
+                .filter(field ->
+                        field.getKey().replace("_", "").equalsIgnoreCase("DestinationServiceName"))
+                .map(field -> field.getValue().asText())
+                .toList();
+    }
 }

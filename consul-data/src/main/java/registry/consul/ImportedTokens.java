@@ -110,7 +110,7 @@ final class ImportedTokens {
                 if (!expiration.isEmpty()) {
                     long left = Duration.between(now, Instant.parse(expiration)).toMillis();
                     if (left <= 0) {
-                        tx.delete(AclTables.TOKENS, row.token().accessorId());
+                        tx.delete(AclTables.TOKENS, AclTables.key(row.token()));
                     } else {
                         tx.put(AclTables.TOKENS, new StoredToken(row.token(), tx.time() + left));
                     }

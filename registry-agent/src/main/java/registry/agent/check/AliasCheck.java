@@ -1,14 +1,24 @@
 package registry.agent.check;
 
 import java.util.List;
+import java.util.function.Predicate;
 import registry.api.HealthCheck;
 
 /** A check whose state is that of another service or node: the worst of its checks. */
 public final class AliasCheck {
     private AliasCheck() {}
 
+    /**
+     * Returns the result for the given checks of the target node.
+     *
+     * @param isReadable whether the output may include the name and output of a failing check
+     */
     public static CheckResult judge(
-            String node, String service, List<HealthCheck> checks, boolean exists) {
+            String node,
+            String service,
+            List<HealthCheck> checks,
+            boolean exists,
+            Predicate<HealthCheck> isReadable) {
         if (!service.isEmpty() && !exists) {
             return CheckResult.critical(
                     "Service " + service + " could not be found on node " + node);
@@ -24,11 +34,14 @@ public final class AliasCheck {
                 worst = check;
             }
         }
-        return worst == null
-                ? CheckResult.passing(output)
-                : new CheckResult(
-                        worst.status(),
-                        "Aliased check \"" + worst.name() + "\" failing: " + worst.output());
+        if (worst == null) {
+            return CheckResult.passing(output);
+        }
+        return new CheckResult(
+                worst.status(),
+                isReadable.test(worst)
+                        ? "Aliased check \"" + worst.name() + "\" failing: " + worst.output()
+                        : "Aliased check failing. The token of this alias check has no permission to read its output.");
     }
 
     private static int severity(HealthCheck check) {

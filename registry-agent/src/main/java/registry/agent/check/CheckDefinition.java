@@ -74,13 +74,26 @@ public record CheckDefinition(
     }
 
     public CheckDefinition as(String otherId, String otherName, String otherServiceId) {
+        return copy(otherId, otherName, otherServiceId, token);
+    }
+
+    /**
+     * Returns an alias check that reads its target with the given token, unless it has a token of
+     * its own. Other checks need no token and are returned unchanged.
+     */
+    public CheckDefinition withAliasToken(String secret) {
+        return isAlias() && token.isEmpty() ? copy(id, name, serviceId, secret) : this;
+    }
+
+    private CheckDefinition copy(
+            String otherId, String otherName, String otherServiceId, String otherToken) {
         return new CheckDefinition(
                 otherId,
                 otherName,
                 notes,
                 otherServiceId,
                 status,
-                token,
+                otherToken,
                 args,
                 aliasNode,
                 aliasService,

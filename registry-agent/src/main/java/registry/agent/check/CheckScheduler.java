@@ -46,7 +46,6 @@ public final class CheckScheduler {
     }
 
     private final List<CheckKind> kinds;
-    private final ServerClient serverClient;
     private final RandomGenerator random;
     private final int outputMaxSize;
     private final ClientTls verifying;
@@ -56,13 +55,8 @@ public final class CheckScheduler {
 
     /** Of a check that does not say itself {@code outputMaxSize} bytes of output are kept. */
     public CheckScheduler(
-            List<CheckKind> kinds,
-            ServerClient serverClient,
-            RandomGenerator random,
-            int outputMaxSize,
-            TlsFiles tls) {
+            List<CheckKind> kinds, RandomGenerator random, int outputMaxSize, TlsFiles tls) {
         this.kinds = kinds;
-        this.serverClient = serverClient;
         this.random = random;
         this.outputMaxSize = outputMaxSize;
         var options = new ClientTls.Options("ca_file", "cert_file", "key_file", "tls_server_name");
@@ -80,8 +74,13 @@ public final class CheckScheduler {
      * failures_before_warning} and {@code failures_before_critical} hold back the others.
      *
      * @param confined whether it does not reach link-local addresses
+     * @param servers used by an alias check to read the checks of another node
      */
-    public Job start(CheckDefinition definition, boolean confined, Consumer<CheckResult> listener) {
+    public Job start(
+            CheckDefinition definition,
+            boolean confined,
+            ServerClient servers,
+            Consumer<CheckResult> listener) {
         Duration interval = definition.interval() == null ? MIN_INTERVAL : definition.interval();
         if (interval.compareTo(MIN_INTERVAL) < 0) {
             log.warn(
@@ -89,7 +88,7 @@ public final class CheckScheduler {
                     definition.id());
             interval = MIN_INTERVAL;
         }
-        return new Periodic(definition, confined, interval, listener).start();
+        return new Periodic(definition, confined, servers, interval, listener).start();
     }
 
     /**
@@ -113,7 +112,7 @@ public final class CheckScheduler {
         }
     }
 
-    private Check.Context context(CheckDefinition definition, Check check) {
+    private Check.Context context(CheckDefinition definition, Check check, ServerClient servers) {
         Duration timeout = definition.timeout();
         return new Check.Context(
                 definition,
@@ -122,7 +121,7 @@ public final class CheckScheduler {
                         definition.tlsServerName()),
                 timeout == null || !timeout.isPositive() ? check.usualTimeout() : timeout,
                 outputMaxSize(definition),
-                serverClient);
+                servers);
     }
 
     private final class Periodic implements Job {
@@ -145,12 +144,13 @@ public final class CheckScheduler {
         Periodic(
                 CheckDefinition definition,
                 boolean confined,
+                ServerClient servers,
                 Duration interval,
                 Consumer<CheckResult> listener) {
             this.definition = definition;
             kind = Objects.requireNonNull(CheckKind.of(definition, kinds));
             check = kind.checkFor(definition);
-            context = context(definition, check);
+            context = context(definition, check, servers);
             this.confined = confined;
             this.interval = interval;
             this.listener = listener;

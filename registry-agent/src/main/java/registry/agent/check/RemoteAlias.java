@@ -37,7 +37,8 @@ final class RemoteAlias implements Check {
         boolean exists =
                 checks.stream().anyMatch(check -> check.serviceId().equalsIgnoreCase(service))
                         || !service.isEmpty() && isRegistered(with, service);
-        return AliasCheck.judge(with.definition().aliasNode(), service, checks, exists);
+        // The servers have already removed the checks that the token may not read.
+        return AliasCheck.judge(with.definition().aliasNode(), service, checks, exists, _ -> true);
     }
 
     private static boolean isRegistered(Context with, String service) throws InterruptedException {

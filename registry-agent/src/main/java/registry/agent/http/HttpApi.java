@@ -65,6 +65,7 @@ public final class HttpApi implements AutoCloseable {
             AgentControl control,
             Metrics metrics) {
         tokens = new TokenRights(serverClient, control.tokens(), config, virtualThreads);
+        local.restrictAliases(tokens::allows);
         var table = RouteTable.builder();
         ClusterRoutes.addTo(table, serverClient, config, membership);
         LocalRoutes.addTo(table, config, serverClient, local, membership, control, metrics);

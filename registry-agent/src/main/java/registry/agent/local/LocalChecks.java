@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -15,7 +16,10 @@ import registry.agent.check.CheckScheduler;
 import registry.agent.check.Timers;
 import registry.agent.check.TtlCheck;
 import registry.agent.config.AgentConfig.Checks;
+import registry.agent.token.AgentTokenClient;
 import registry.api.HealthCheck;
+import registry.server.acl.Right;
+import registry.server.rpc.ServerClient;
 
 /**
  * Applies changes of definitions, runs this node's checks, and passes their results to the tables,
@@ -36,9 +40,11 @@ final class LocalChecks implements AutoCloseable {
     private final LocalTables localTables;
     private final LocalStore store;
     private final CheckScheduler scheduler;
+    private final ServerClient servers;
     private final CatalogSync catalogSync;
     private final Timers timers;
     private final RandomGenerator random;
+    private volatile AliasPermissions aliasPermissions = (secret, right, onResolved) -> true;
     private volatile boolean discardOutput;
     private volatile boolean closed;
 
@@ -48,6 +54,7 @@ final class LocalChecks implements AutoCloseable {
             LocalTables localTables,
             LocalStore store,
             CheckScheduler scheduler,
+            ServerClient servers,
             CatalogSync catalogSync,
             Timers timers,
             RandomGenerator random) {
@@ -56,10 +63,15 @@ final class LocalChecks implements AutoCloseable {
         this.localTables = localTables;
         this.store = store;
         this.scheduler = scheduler;
+        this.servers = servers;
         this.catalogSync = catalogSync;
         this.timers = timers;
         this.random = random;
         this.discardOutput = config.discardOutput();
+    }
+
+    void restrictAliases(AliasPermissions permissions) {
+        aliasPermissions = permissions;
     }
 
     void discardOutput(boolean discard) {
@@ -143,6 +155,7 @@ final class LocalChecks implements AutoCloseable {
                     scheduler.start(
                             check.definition,
                             confined,
+                            new AgentTokenClient(servers, () -> localTables.aliasToken(check)),
                             result -> updateStatus(check, result, false));
         }
         if (!localTables.with(() -> check.start(job)) || closed) {
@@ -288,9 +301,18 @@ final class LocalChecks implements AutoCloseable {
         for (int step = 0; changes && step < MAX_ALIAS_STEPS; step++) {
             changes = false;
             for (LocalCheck alias : localTables.aliases()) {
-                changes |= update(alias, () -> cut(alias, localTables.judge(alias)), false);
+                changes |= update(alias, () -> evaluateAlias(alias), false);
             }
         }
+    }
+
+    private CheckResult evaluateAlias(LocalCheck alias) {
+        Predicate<Right> hasPermission =
+                right ->
+                        alias.source == LocalState.Source.FILE
+                                || aliasPermissions.allows(
+                                        localTables.aliasToken(alias), right, this::followAliases);
+        return cut(alias, localTables.judge(alias, hasPermission));
     }
 
     private CheckResult cut(LocalCheck check, CheckResult result) {

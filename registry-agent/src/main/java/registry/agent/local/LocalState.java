@@ -87,7 +87,6 @@ public final class LocalState implements AutoCloseable {
         this.scheduler =
                 new CheckScheduler(
                         CheckKind.ALL,
-                        serverClient,
                         random,
                         config.checks().outputMaxSize(),
                         config.checks().tls());
@@ -99,6 +98,7 @@ public final class LocalState implements AutoCloseable {
                         localTables,
                         store,
                         scheduler,
+                        serverClient,
                         catalogSync,
                         timers,
                         random);
@@ -109,6 +109,11 @@ public final class LocalState implements AutoCloseable {
     /** The listener gets why the servers refuse what, by the ID of the service, "" for the node. */
     public void onRefusals(Consumer<Map<String, String>> listener) {
         catalogSync.onRefusals(listener);
+    }
+
+    /** Limits the output of alias checks registered through the API. Call before {@link #start}. */
+    public void restrictAliases(AliasPermissions permissions) {
+        localChecks.restrictAliases(permissions);
     }
 
     /** {@link #load Loads}, then keeps the catalogue equal to what is here. Called once. */

@@ -11,6 +11,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +23,8 @@ import registry.api.AgentService;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
+import registry.server.acl.Resource;
+import registry.server.acl.Right;
 
 /**
  * The tables of this node's services and checks. Every method holds the one lock, for memory only,
@@ -35,6 +38,8 @@ final class LocalTables {
     static final String NODE = "";
 
     static final String SERVICE_CONSUL = "consul";
+
+    private static final String ANONYMOUS_SECRET = "anonymous";
 
     private final Function<LocalState.Source, String> serviceToken;
     private final SortedMap<String, LocalService> services =
@@ -153,15 +158,36 @@ final class LocalTables {
         return aliases.isEmpty() ? List.of() : List.copyOf(aliases);
     }
 
-    /** What an alias of this node finds: it looks at all checks but itself. */
-    synchronized CheckResult judge(LocalCheck alias) {
+    /** Evaluates an alias of this node against all checks except itself. */
+    synchronized CheckResult judge(LocalCheck alias, Predicate<Right> hasPermission) {
         String service = alias.definition.aliasService();
         List<HealthCheck> others =
                 checksOf(service).stream()
                         .filter(check -> !check.checkId().equals(alias.id()))
                         .toList();
         return AliasCheck.judge(
-                alias.definition.aliasNode(), service, others, services.containsKey(service));
+                alias.definition.aliasNode(),
+                service,
+                others,
+                services.containsKey(service),
+                check ->
+                        hasPermission.test(
+                                check.serviceId().isEmpty()
+                                        ? Right.read(Resource.NODE, check.node())
+                                        : Right.read(Resource.SERVICE, check.serviceName())));
+    }
+
+    /**
+     * Returns the secret with which an alias check reads its target. It is empty, which selects the
+     * agent's own token, only for checks from configuration files.
+     */
+    String aliasToken(LocalCheck alias) {
+        String own = alias.definition.token();
+        if (!own.isEmpty() || alias.source == LocalState.Source.FILE) {
+            return own;
+        }
+        String defaultToken = serviceToken.apply(alias.source);
+        return defaultToken.isEmpty() ? ANONYMOUS_SECRET : defaultToken;
     }
 
     /** Calls back after each change of a service's definition, until what is answered is run. */

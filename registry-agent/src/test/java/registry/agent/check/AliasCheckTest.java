@@ -9,13 +9,13 @@ import registry.api.HealthCheck;
 class AliasCheckTest {
     @Test
     void serviceThatIsNotThereIsCritical() {
-        assertThat(AliasCheck.judge("", "nosuch", List.of(), false))
+        assertThat(judge("", "nosuch", List.of(), false))
                 .isEqualTo(CheckResult.critical("Service nosuch could not be found on node "));
     }
 
     @Test
     void serviceWithoutChecksPasses() {
-        assertThat(AliasCheck.judge("", "web", List.of(check("db", "critical")), true))
+        assertThat(judge("", "web", List.of(check("db", "critical")), true))
                 .isEqualTo(CheckResult.passing("No checks found."));
     }
 
@@ -25,14 +25,14 @@ class AliasCheckTest {
         var warning = check("web", "warning");
         var critical = check("", "critical");
 
-        assertThat(AliasCheck.judge("n", "web", List.of(passing), true))
+        assertThat(judge("n", "web", List.of(passing), true))
                 .isEqualTo(CheckResult.passing("All checks passing."));
-        assertThat(AliasCheck.judge("n", "web", List.of(warning, passing), true))
+        assertThat(judge("n", "web", List.of(warning, passing), true))
                 .isEqualTo(CheckResult.warning("Aliased check \"name\" failing: out"));
-        assertThat(AliasCheck.judge("n", "web", List.of(warning, critical, warning), true).status())
+        assertThat(judge("n", "web", List.of(warning, critical, warning), true).status())
                 .isEqualTo("critical");
         assertThat(
-                        AliasCheck.judge(
+                        judge(
                                         "n",
                                         "",
                                         List.of(check("web", "critical"), check("", "warning")),
@@ -51,5 +51,10 @@ class AliasCheckTest {
             check.serviceId = service;
             check.type = "ttl";
         });
+    }
+
+    private static CheckResult judge(
+            String node, String service, List<HealthCheck> checks, boolean exists) {
+        return AliasCheck.judge(node, service, checks, exists, _ -> true);
     }
 }

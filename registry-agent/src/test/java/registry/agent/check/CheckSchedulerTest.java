@@ -25,6 +25,7 @@ import registry.api.tls.TlsFiles;
 class CheckSchedulerTest {
     private static final Duration MINUTE = Duration.ofMinutes(1);
 
+    private final FakeServers servers = new FakeServers();
     private final CheckScheduler scheduler = scheduler(CheckKind.ALL);
     private final BlockingQueue<CheckResult> results = new LinkedBlockingQueue<>();
 
@@ -32,7 +33,11 @@ class CheckSchedulerTest {
 
     @Test
     void firstRunIsSoonAndOthersFollow() throws Exception {
-        scheduler.start(Checks.script("a", Duration.ofMillis(100), "echo hi"), false, results::add);
+        scheduler.start(
+                Checks.script("a", Duration.ofMillis(100), "echo hi"),
+                false,
+                servers,
+                results::add);
         for (int run = 0; run < 3; run++) {
             assertThat(results.poll(20, SECONDS)).isEqualTo(CheckResult.passing("hi\n"));
         }
@@ -41,7 +46,7 @@ class CheckSchedulerTest {
     @Test
     void checkCanBeRunBeforeItsTime() throws Exception {
         CheckScheduler.Job job =
-                scheduler.start(Checks.script("a", MINUTE, "true"), false, results::add);
+                scheduler.start(Checks.script("a", MINUTE, "true"), false, servers, results::add);
         assertThat(results.poll(20, SECONDS)).isNotNull();
 
         assertThat(job.runNow()).isTrue();
@@ -55,6 +60,7 @@ class CheckSchedulerTest {
                 scheduler.start(
                         Checks.script("a", MINUTE, "true"),
                         false,
+                        servers,
                         result -> {
                             if (results.isEmpty()) {
                                 job.get().runNow();
@@ -84,7 +90,8 @@ class CheckSchedulerTest {
     @Test
     void resultCountsWhenItHasComeOftenEnough() throws Exception {
         Path exit = Files.writeString(dir.resolve("exit"), "2");
-        CheckScheduler.Job job = scheduler.start(counting(exit, 3, 0, 2), false, results::add);
+        CheckScheduler.Job job =
+                scheduler.start(counting(exit, 3, 0, 2), false, servers, results::add);
         awaitRuns(1);
         job.runNow();
         assertThat(results.poll(20, SECONDS)).isEqualTo(CheckResult.critical("2\n"));
@@ -100,7 +107,8 @@ class CheckSchedulerTest {
     @Test
     void firstFailuresMayBeWarnings() throws Exception {
         Path exit = Files.writeString(dir.resolve("exit"), "2");
-        CheckScheduler.Job job = scheduler.start(counting(exit, 0, 2, 3), false, results::add);
+        CheckScheduler.Job job =
+                scheduler.start(counting(exit, 0, 2, 3), false, servers, results::add);
         awaitRuns(1);
         job.runNow();
         assertThat(results.poll(20, SECONDS)).isEqualTo(CheckResult.warning("2\n"));
@@ -134,6 +142,7 @@ class CheckSchedulerTest {
                 scheduler.start(
                         Checks.script("a", MINUTE, "echo $$ >" + pid + "; sleep 600"),
                         false,
+                        servers,
                         results::add);
         await().atMost(20, SECONDS).until(() -> Files.exists(pid) && Files.size(pid) > 1);
 
@@ -164,7 +173,7 @@ class CheckSchedulerTest {
                         CheckDefinition.class);
 
         scheduler(List.of(new CheckKind("echo", EchoCheck.class)))
-                .start(definition, false, results::add);
+                .start(definition, false, servers, results::add);
 
         assertThat(results.poll(20, SECONDS)).isEqualTo(CheckResult.passing("hoho"));
     }
@@ -186,7 +195,7 @@ class CheckSchedulerTest {
                 Checks.check("a", check -> check.put("Broken", thrown).put("Interval", "1m"));
         CheckScheduler.Job job =
                 scheduler(List.of(new CheckKind("broken", BrokenCheck.class)))
-                        .start(definition, false, results::add);
+                        .start(definition, false, servers, results::add);
 
         for (int run = 0; run < 2; run++) {
             CheckResult result = results.poll(20, SECONDS);
@@ -198,7 +207,6 @@ class CheckSchedulerTest {
     }
 
     private static CheckScheduler scheduler(List<CheckKind> kinds) {
-        return new CheckScheduler(
-                kinds, new FakeServers(), new SplittableRandom(3), 4096, TlsFiles.NONE);
+        return new CheckScheduler(kinds, new SplittableRandom(3), 4096, TlsFiles.NONE);
     }
 }

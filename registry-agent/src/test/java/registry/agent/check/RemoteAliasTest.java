@@ -17,13 +17,12 @@ class RemoteAliasTest {
     private final FakeServers servers = new FakeServers();
     private final BlockingQueue<CheckResult> results = new LinkedBlockingQueue<>();
     private final CheckScheduler scheduler =
-            new CheckScheduler(
-                    CheckKind.ALL, servers, new SplittableRandom(1), 4096, TlsFiles.NONE);
+            new CheckScheduler(CheckKind.ALL, new SplittableRandom(1), 4096, TlsFiles.NONE);
 
     @Test
     void followsAServiceOfAnotherNode() throws Exception {
         CheckScheduler.Job job =
-                scheduler.start(Checks.alias("al", "n2", "web"), false, results::add);
+                scheduler.start(Checks.alias("al", "n2", "web"), false, servers, results::add);
         try {
             assertThat(results.poll(20, SECONDS))
                     .isEqualTo(CheckResult.critical("Service web could not be found on node n2"));

@@ -12,6 +12,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -31,6 +32,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.SingleServer;
 import registry.agent.config.AgentConfig;
 import registry.api.ApiException;
@@ -400,6 +403,11 @@ class RoutePermissionsTest {
                         .replace("{query}", query)
                         .replace("{none}", NONE);
         var answer = send(secret, asked.method(), target, new String(asked.body(), UTF_8));
+        for (String id : List.of(session, query)) {
+            if (answer.status() == 403 && !target.contains(id)) {
+                assertThat(answer.text()).as("denial of %s", asked).doesNotContain(id);
+            }
+        }
         return !answer.text().contains("Permission denied: token")
                 && !answer.text().contains("Permission denied: anonymous")
                 && answer.text().contains(asked.shows());
@@ -442,6 +450,108 @@ class RoutePermissionsTest {
             }
         }
         assertThat(wrong).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"DestinationServiceName", "destination_service_name"})
+    void proxyRequiresWritePermissionOnItsDestination(String field) throws IOException {
+        String secret =
+                token(
+                        rule("service:proxy:write")
+                                + rule("service:db:read")
+                                + rule("node:n2:write"));
+        String fields = "\"Kind\": \"connect-proxy\", \"Proxy\": {\"%s\": \"db\"}".formatted(field);
+        String service = "{\"Service\": \"proxy\", %s}".formatted(fields);
+        Map<String, String> requests =
+                Map.of(
+                        "/v1/agent/service/register", "{\"Name\": \"proxy\", %s}".formatted(fields),
+                        "/v1/catalog/register",
+                                "{\"Node\": \"n2\", \"Address\": \"x\", \"Service\": %s}"
+                                        .formatted(service),
+                        "/v1/txn",
+                                "[{\"Service\": {\"Verb\": \"set\", \"Node\": \"n2\", \"Service\": %s}}]"
+                                        .formatted(service));
+
+        for (var request : requests.entrySet()) {
+            assertThat(send(secret, "PUT", request.getKey(), request.getValue()).text())
+                    .as(request.getKey())
+                    .containsPattern("lacks permission 'service:write' on .{1,2}db");
+        }
+    }
+
+    @Test
+    void tokenKeepsTheCaseOfItsIds() throws IOException {
+        String accessor = "AAAAAAAA-8B86-4011-B42D-00C04FC964FF";
+        String secret = "6F9619FF-8B86-4011-B42D-00C04FC964FF";
+        String body = "{\"AccessorID\": \"%s\", \"SecretID\": \"%s\"}".formatted(accessor, secret);
+        String path = "/v1/acl/token/" + accessor.toLowerCase(Locale.ROOT);
+        manage("PUT", "/v1/acl/token", body);
+        manage("PUT", path, body);
+
+        assertThat(send(secret, "GET", "/v1/acl/token/self", "").text()).contains(accessor, secret);
+        assertThat(send(secret.toLowerCase(Locale.ROOT), "GET", "/v1/acl/token/self", "").status())
+                .isEqualTo(403);
+        assertThat(send("root", "PUT", "/v1/acl/token", body.toLowerCase(Locale.ROOT)).text())
+                .contains("AccessorID is already in use");
+
+        manage("DELETE", "/v1/acl/token/" + accessor, "");
+        assertThat(send(secret, "GET", "/v1/acl/token/self", "").status()).isEqualTo(403);
+    }
+
+    @Test
+    void aliasCheckShowsOnlyOutputThatItsTokenMayRead() throws IOException {
+        String limited = token(rule("service:web:write"));
+        String reader =
+                token(
+                        rule("service:web:write")
+                                + rule("service:hidden:read")
+                                + rule("node:far:read"));
+        manage("PUT", "/v1/agent/check/pass/own", "");
+        // The service has the management token, which its alias checks must not inherit.
+        manage("PUT", "/v1/agent/service/register", "{\"Name\": \"web\"}");
+        manage(
+                "PUT",
+                "/v1/catalog/register",
+                """
+                {"Node": "far", "Address": "x", "Service": {"Service": "hidden"},
+                 "Check": {"CheckID": "c", "ServiceID": "hidden", "Status": "warning", "Output": "password"}}
+                """);
+        String alias =
+                "{\"Name\": \"%s\", \"ServiceID\": \"web\", \"AliasNode\": \"%s\", \"AliasService\": \"hidden\"}";
+        for (var caller : Map.of("limited", limited, "reader", reader).entrySet()) {
+            for (String node : List.of("n1", "far")) {
+                String body = alias.formatted(caller.getKey() + "-" + node, node);
+                assertThat(
+                                send(caller.getValue(), "PUT", "/v1/agent/check/register", body)
+                                        .status())
+                        .isEqualTo(200);
+            }
+        }
+        send(
+                limited,
+                "PUT",
+                "/v1/agent/service/register",
+                """
+                {"ID": "web2", "Name": "web", "Check": {"CheckID": "limited-node", "AliasNode": "n1"}}
+                """);
+        // The local target is registered after its aliases.
+        manage(
+                "PUT",
+                "/v1/agent/service/register",
+                "{\"Name\": \"hidden\", \"Check\": {\"TTL\": \"1h\"}}");
+        manage("PUT", "/v1/agent/check/warn/service:hidden?note=password", "");
+
+        await().untilAsserted(() -> {
+            JsonNode checks = manage("GET", "/v1/agent/checks", "");
+            assertThat(checks.at("/reader-n1/Output").asText()).endsWith("password");
+            assertThat(checks.at("/reader-far/Output").asText()).endsWith("password");
+            assertThat(checks.at("/limited-n1/Status").asText()).isEqualTo("warning");
+            assertThat(checks.at("/limited-n1/Output").asText()).contains("no permission");
+            assertThat(checks.at("/limited-far/Output").asText()).contains("could not be found");
+        });
+        manage("PUT", "/v1/agent/check/fail/own?note=password", "");
+        assertThat(manage("GET", "/v1/agent/checks", "").at("/limited-node/Output").asText())
+                .contains("no permission");
     }
 
     @Test

@@ -67,6 +67,9 @@ public final class CatalogPermissions {
     public static void putService(
             State state, Authorizer caller, String node, NodeService service) {
         writeService(state, caller, service.service());
+        for (String destination : NodeService.proxyDestinations(service.kind(), service.proxy())) {
+            writeService(state, caller, destination);
+        }
         Instance known = CatalogTable.instance(state, node, idOf(service));
         if (known != null) {
             writeInstance(state, caller, known);

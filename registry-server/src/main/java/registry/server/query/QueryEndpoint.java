@@ -165,7 +165,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
                 (state, caller) ->
                         state.table(QueryTable.QUERIES).rows().values().stream()
                                 .filter(query -> isListed(caller, query))
-                                .map(query -> shown(caller, query))
+                                .map(query -> shown(caller, query, query.id()))
                                 .toList());
     }
 
@@ -176,10 +176,15 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
                 : caller.allows(Right.read(Resource.QUERY, query.name()));
     }
 
-    /** The query without the secret of its token, unless the caller manages access control. */
-    private static PreparedQuery shown(Authorizer caller, PreparedQuery query) {
+    /**
+     * Returns the query, with its token redacted unless the caller has {@code acl:write}.
+     *
+     * @param requestedName how the request names the query; a denial reveals nothing else
+     */
+    private static PreparedQuery shown(
+            Authorizer caller, PreparedQuery query, String requestedName) {
         if (!query.name().isEmpty() || query.isTemplate()) {
-            caller.require(Right.read(Resource.QUERY, query.name()), query.id());
+            caller.require(Right.read(Resource.QUERY, query.name()), requestedName);
         }
         return query.token().isEmpty() || caller.allows(MANAGE) ? query : query.withToken(HIDDEN);
     }
@@ -190,7 +195,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
         Keys.requireUuid(id, "failed prepared query lookup");
         return ReadPlan.of(
                 QueryTable.QUERIES.name(),
-                (state, caller) -> List.of(shown(caller, found(QueryTable.get(state, id)))));
+                (state, caller) -> List.of(shown(caller, found(QueryTable.get(state, id)), id)));
     }
 
     /**
@@ -268,7 +273,8 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     public ReadPlan explain(ServerRequest request) {
         Meta meta = Meta.of(request, consensus);
         return now((state, caller) -> {
-            PreparedQuery query = shown(caller, found(QueryTable.resolve(state, request.name())));
+            PreparedQuery query =
+                    shown(caller, found(QueryTable.resolve(state, request.name())), request.name());
             return new Explained(query, meta);
         });
     }

@@ -85,7 +85,7 @@ public sealed interface AclOp extends Op {
     record CreateToken(AclToken token, long lifetimeMillis) implements AclOp {
         @Override
         public String apply(Tx tx) {
-            if (tx.get(AclTables.TOKENS, token.accessorId()) != null) {
+            if (tx.get(AclTables.TOKENS, AclTables.key(token)) != null) {
                 throw ApiException.refused("Invalid Token: AccessorID is already in use");
             }
             if (AclTables.isSecretInUse(tx, token.secretId())) {
@@ -103,7 +103,7 @@ public sealed interface AclOp extends Op {
     record UpdateToken(AclToken token) implements AclOp {
         @Override
         public String apply(Tx tx) {
-            StoredToken before = tx.get(AclTables.TOKENS, token.accessorId());
+            StoredToken before = tx.get(AclTables.TOKENS, AclTables.key(token));
             if (before == null || before.isExpired(tx.time())) {
                 throw ApiException.refused("Cannot find token \"" + token.accessorId() + '"');
             }
@@ -218,7 +218,7 @@ public sealed interface AclOp extends Op {
             for (CreateToken each : tokens) {
                 AclToken token = each.token();
                 AclTables.put(tx, token, each.deadline(tx));
-                AclCopies.note(tx, AclTables.TOKENS, token.accessorId(), token.hash(), cluster);
+                AclCopies.note(tx, AclTables.TOKENS, AclTables.key(token), token.hash(), cluster);
             }
             AclTables.moved(tx, AclTables.TOKENS, AclTables.POLICIES, AclTables.ROLES);
             return true;

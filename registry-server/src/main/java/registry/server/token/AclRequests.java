@@ -102,8 +102,7 @@ public final class AclRequests {
      */
     static AclOp.Bootstrap bootstrap(ServerRequest request, Path resetFile) {
         String chosen = body(request, "Bootstrap", body -> body.text("BootstrapSecret"));
-        String random = newId(chosen, "SecretID");
-        String secret = chosen.isEmpty() ? random : chosen;
+        String secret = newId(chosen, "SecretID");
         try {
             return new AclOp.Bootstrap(
                     management(secret, "Bootstrap Token (Global Management)"),
@@ -188,7 +187,7 @@ public final class AclRequests {
                 throw ApiException.refused("Delete operation not permitted on the anonymous token");
             }
             AclToken own = AclTables.bySecret(state, request.token());
-            if (own != null && own.accessorId().equals(accessorId)) {
+            if (own != null && AclTables.key(own).equals(accessorId)) {
                 throw ApiException.refused(
                         "Deletion of the request's authorization token is not permitted");
             }
@@ -267,6 +266,7 @@ public final class AclRequests {
         }
     }
 
+    /** Returns the requested ID with its case unchanged, or a random one if none is requested. */
     private static String newId(String wanted, String field) {
         if (wanted.isEmpty()) {
             return UUID.randomUUID().toString();
@@ -279,7 +279,7 @@ public final class AclRequests {
                     "Invalid Token: %s: UUIDs with the prefix \"%s\" are reserved",
                     field, RESERVED);
         }
-        return Keys.fold(wanted);
+        return wanted;
     }
 
     static Supplier<AclOp> putPolicy(State state, ServerRequest request) {

@@ -42,7 +42,7 @@ public final class AclTables {
             TableDef.of(
                             "acl-tokens",
                             StoredToken.class,
-                            row -> row.token().accessorId(),
+                            row -> key(row.token()),
                             List.of(BY_SECRET))
                     .carriedBy(
                             (row, here, into) ->
@@ -75,6 +75,13 @@ public final class AclTables {
             TableDef.of("acl-nodes", NodeToken.class, row -> Keys.fold(row.node()), List.of());
 
     private AclTables() {}
+
+    /**
+     * Returns a token's key in {@link #TOKENS}. AccessorIDs are case-insensitive, secrets are not.
+     */
+    public static String key(AclToken token) {
+        return Keys.fold(token.accessorId());
+    }
 
     private static <R extends AclObject<R>> R changed(R row, TableDef.RestoreOffset into) {
         return row.stamped(row.hash(), row.createIndex(), into.index());
@@ -137,7 +144,7 @@ public final class AclTables {
     public static List<String> due(StateView state, long time) {
         return state.table(TOKENS).rows().values().stream()
                 .filter(row -> row.isExpired(time))
-                .map(row -> row.token().accessorId())
+                .map(row -> key(row.token()))
                 .toList();
     }
 
@@ -172,7 +179,7 @@ public final class AclTables {
      * @param deadline as it is stored
      */
     public static AclToken put(Tx tx, AclToken token, long deadline) {
-        StoredToken before = tx.get(TOKENS, token.accessorId());
+        StoredToken before = tx.get(TOKENS, key(token));
         AclToken stored = AclObjects.stamped(tx, token, before == null ? null : before.token());
         tx.put(TOKENS, new StoredToken(stored, deadline));
         moved(tx, TOKENS);

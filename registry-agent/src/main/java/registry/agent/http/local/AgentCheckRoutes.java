@@ -69,7 +69,7 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
                 });
         permissions.writeCheckOf(request, check.serviceId());
         permissions.writeCheck(request, check.id().isEmpty() ? check.name() : check.id());
-        local.addCheck(check);
+        local.addCheck(check.withAliasToken(request.sentToken()));
         return Answer.empty(200);
     }
 

@@ -12,6 +12,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import registry.agent.check.CheckDefinition;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.DefinitionBody;
 import registry.agent.config.DefinitionRules;
@@ -26,6 +27,7 @@ import registry.api.AgentService;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.HealthCheckDefinition;
+import registry.api.NodeService;
 import registry.api.compat.GoShape;
 import registry.api.json.Json;
 import registry.server.acl.Authorizer;
@@ -114,10 +116,10 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
     private Answer register(Request request) {
         ServiceDefinition given = GoBody.read(request.body(), AgentServiceRoutes::definition);
         // It is registered in the catalogue with the same rights, also after a restart.
-        ServiceDefinition service =
-                given.token().isEmpty()
-                        ? given.with(request.sentToken(), given.checks(), given.weights())
-                        : given;
+        String token = given.token().isEmpty() ? request.sentToken() : given.token();
+        List<CheckDefinition> checks =
+                given.checks().stream().map(check -> check.withAliasToken(token)).toList();
+        ServiceDefinition service = given.with(token, checks, given.weights());
         DefinitionRules.serviceFault(service)
                 .ifPresent(fault -> {
                     throw ApiException.badRequest(fault);
@@ -127,6 +129,9 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
                     throw ApiException.refused(fault);
                 });
         request.rights().require(Right.write(Resource.SERVICE, service.name()));
+        for (String destination : NodeService.proxyDestinations(service.kind(), service.proxy())) {
+            request.rights().require(Right.write(Resource.SERVICE, destination));
+        }
         permissions.writeService(request, service.id().isEmpty() ? service.name() : service.id());
         boolean replace = request.query().has("replace-existing-checks");
         String word = request.query().first("replace-existing-checks");

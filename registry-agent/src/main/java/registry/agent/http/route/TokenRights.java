@@ -12,6 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -27,6 +28,7 @@ import registry.server.acl.Access;
 import registry.server.acl.Authorizer;
 import registry.server.acl.Grant;
 import registry.server.acl.Resource;
+import registry.server.acl.Right;
 import registry.server.acl.Rule;
 import registry.server.acl.Rules;
 import registry.server.rpc.Answer;
@@ -234,6 +236,36 @@ public final class TokenRights {
             throw new ApiException(ApiException.Kind.FORBIDDEN, "ACL not found");
         }
         return rights;
+    }
+
+    /**
+     * Returns whether a token has a permission, without blocking. If the token is not cached,
+     * returns false, loads it in the background and then runs {@code onResolved} if it exists.
+     */
+    public boolean allows(String secret, Right right, Runnable onResolved) {
+        if (!on) {
+            return true;
+        }
+        boolean cached = knows(secret);
+        try {
+            if (!cached) {
+                executor.execute(() -> loadAndNotify(secret, onResolved));
+            }
+            return cached && of(secret).allows(right);
+        } catch (ApiException | RejectedExecutionException e) {
+            // The token was deleted, the down policy denies it, or the agent is stopping.
+            return false;
+        }
+    }
+
+    private void loadAndNotify(String secret, Runnable onResolved) {
+        try {
+            load(secret);
+        } catch (ApiException e) {
+            // The permission stays denied, and the next call of allows() tries again.
+            return;
+        }
+        onResolved.run();
     }
 
     private boolean isRecovery(String secret) {

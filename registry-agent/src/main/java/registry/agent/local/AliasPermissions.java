@@ -1,0 +1,12 @@
+package registry.agent.local;
+
+import registry.server.acl.Right;
+
+/** Decides whether an alias check may copy the output of another check of this agent. */
+public interface AliasPermissions {
+    /**
+     * Returns whether a token has a permission, without blocking. If the token has not been
+     * resolved yet, returns false and runs {@code onResolved} on another thread once it has been.
+     */
+    boolean allows(String secret, Right right, Runnable onResolved);
+}
