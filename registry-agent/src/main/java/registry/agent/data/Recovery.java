@@ -71,11 +71,11 @@ public final class Recovery {
                 damage.getMessage());
     }
 
-    /** A server that has had others in its cluster keeps a copy of their addresses. */
+    /** Decides by the copy of the peers' addresses, or by the configuration if that is lost. */
     private boolean isAlone() {
-        return clusterId.isEmpty()
-                ? config.server().bootstrapExpect() == 1 && !config.gossip().joinsOthers()
-                : !RaftDisk.hasPeers(copies);
+        boolean isConfiguredAlone =
+                config.server().bootstrapExpect() == 1 && !config.gossip().joinsOthers();
+        return !RaftDisk.hasPeers(copies).orElse(!isConfiguredAlone);
     }
 
     private String whatToDo() throws IOException {

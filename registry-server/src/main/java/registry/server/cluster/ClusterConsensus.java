@@ -494,5 +494,6 @@ public final class ClusterConsensus implements Consensus {
         if (now != null) {
             now.close();
         }
+        directory.awaitWritten();
     }
 }

@@ -44,6 +44,9 @@ final class ServerDirectory {
     /** The addresses of the other servers that are stored on disk. */
     private volatile SortedMap<String, InetSocketAddress> kept;
 
+    /** The thread of the last write of {@link #kept}. Guarded by this. */
+    private @Nullable Thread writer;
+
     ServerDirectory(ServerConfig config, RaftDisk disk, Members members) {
         this.config = config;
         this.address = IpText.withPort(config.address(), config.rpcPort());
@@ -189,8 +192,12 @@ final class ServerDirectory {
         return at == null ? "" : IpText.withPort(IpText.shortest(at.getAddress()), at.getPort());
     }
 
-    /** Stores the addresses of the group's members for the next start. */
-    void keep(List<Peer> group) {
+    /**
+     * Stores the addresses of the group's members for the next start. It writes them in the
+     * background, so that a hung disk does not block the caller: once per process, which replaces a
+     * lost copy, and after every change. Call it periodically.
+     */
+    synchronized void keep(List<Peer> group) {
         SortedMap<String, InetSocketAddress> found = new TreeMap<>();
         for (Peer peer : group) {
             InetSocketAddress at = at(peer.id());
@@ -198,9 +205,28 @@ final class ServerDirectory {
                 found.put(peer.id(), at);
             }
         }
-        if (!found.equals(kept)) {
+        // An empty list means that this is the only server, so it must not stand for "unknown".
+        boolean isKnown =
+                !found.isEmpty()
+                        || group.stream().map(Peer::id).toList().equals(List.of(disk.raftId()));
+        if (isKnown && (writer == null || (!found.equals(kept) && !writer.isAlive()))) {
             kept = found;
-            disk.keep(found);
+            writer =
+                    Thread.ofPlatform()
+                            .daemon()
+                            .name("peer-addresses")
+                            .start(() -> disk.keep(found));
+        }
+    }
+
+    /** Waits for the write that {@link #keep} has started. */
+    synchronized void awaitWritten() {
+        try {
+            if (writer != null) {
+                writer.join();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         }
     }
 

@@ -9,6 +9,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -91,13 +92,12 @@ public final class RaftDisk {
         store.copies().keep(NodeStore.META, key.getBytes(UTF_8), value.getBytes(UTF_8));
     }
 
-    private static String copied(List<RowCopies.Row> copies, String key) {
+    private static Optional<String> copied(List<RowCopies.Row> copies, String key) {
         return copies.stream()
                 .filter(row -> row.family().equals(NodeStore.META))
                 .filter(row -> new String(row.key(), UTF_8).equals(key))
                 .map(row -> new String(row.value(), UTF_8))
-                .findFirst()
-                .orElse("");
+                .findFirst();
     }
 
     private static String newRaftId(String node) {
@@ -120,12 +120,12 @@ public final class RaftDisk {
 
     /** The cluster ID of a server whose database can't be read; empty when no copy has it. */
     public static String clusterId(List<RowCopies.Row> copies) {
-        return copied(copies, CLUSTER_ID);
+        return copied(copies, CLUSTER_ID).orElse("");
     }
 
-    /** Whether such a server had other servers in its cluster. */
-    public static boolean hasPeers(List<RowCopies.Row> copies) {
-        return !copied(copies, ADDRESSES).isEmpty();
+    /** Returns whether such a server had peers, or empty if the copy of that row is lost. */
+    public static Optional<Boolean> hasPeers(List<RowCopies.Row> copies) {
+        return copied(copies, ADDRESSES).map(addresses -> !addresses.isEmpty());
     }
 
     /** The Raft ID of this server, valid while its disk exists. */
@@ -205,8 +205,10 @@ public final class RaftDisk {
     }
 
     private void keepAddresses(String addresses) {
-        store.put(NodeStore.META, ADDRESSES.getBytes(UTF_8), addresses.getBytes(UTF_8), false);
+        store.put(NodeStore.META, ADDRESSES.getBytes(UTF_8), addresses.getBytes(UTF_8), true);
         keepCopy(ADDRESSES, addresses);
+        keepCopy(CLUSTER_ID, clusterId);
+        store.copies().sync();
     }
 
     /** Where the other members were last, by raft id; a hint that may be out of date. */
@@ -220,7 +222,8 @@ public final class RaftDisk {
     }
 
     /**
-     * Stores the addresses of the others, so that servers that all restart find each other at once.
+     * Durably stores the addresses of the other servers, so that they find each other immediately
+     * after a restart. Also rewrites the copies that the repair of a damaged database needs.
      */
     public void keep(SortedMap<String, InetSocketAddress> addresses) {
         var lines = new StringBuilder();

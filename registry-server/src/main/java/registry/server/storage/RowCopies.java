@@ -25,8 +25,8 @@ import registry.api.os.PrivateFiles;
 
 /**
  * Copies of the few rows that no other node has, in a file beside the database, so that damage to
- * the database does not lose them. Copies are not synced: after a power cut the newest may be
- * missing. Safe for any thread.
+ * the database does not lose them. A power cut may lose the copies written since the last {@link
+ * #sync}. Thread-safe.
  *
  * <p>The file is a log: the last record of a row counts. A record is the length of the rest (4
  * bytes), the crc32c of what follows (4), the length of the name (4), the name, and the value. The
@@ -43,15 +43,17 @@ public final class RowCopies implements AutoCloseable {
 
     public record Row(String family, byte[] key, byte[] value) {}
 
+    private final Path dataDir;
     private final Path directory;
     private final Path file;
 
     // Guarded by this.
-    private @Nullable OutputStream out;
+    private @Nullable FileOutputStream out;
     private long size;
     private long maxSize;
 
     public RowCopies(Path dataDir) {
+        this.dataDir = dataDir;
         this.directory = dataDir.resolve("rows");
         this.file = directory.resolve("local-rows");
     }
@@ -71,6 +73,20 @@ public final class RowCopies implements AutoCloseable {
             log.warn("a copy of a row can't be kept: file={} error={}", file, e);
             // The next one finds a part of a record, and writes the log anew.
             close();
+        }
+    }
+
+    /** Makes all copies written so far durable. Logs a failure, because copies are optional. */
+    public synchronized void sync() {
+        if (out == null) {
+            return;
+        }
+        try {
+            out.getFD().sync();
+            DurableFiles.syncDirectory(directory);
+            DurableFiles.syncDirectory(dataDir);
+        } catch (IOException e) {
+            log.warn("failed to sync row copies: file={} error={}", file, e.toString());
         }
     }
 

@@ -184,7 +184,7 @@ class JraftConsensusTest {
         }
         List<RowCopies.Row> copies = new RowCopies(tmp).read();
         assertThat(RaftDisk.clusterId(copies)).isEqualTo("c1");
-        assertThat(RaftDisk.hasPeers(copies)).isTrue();
+        assertThat(RaftDisk.hasPeers(copies)).contains(true);
     }
 
     @Test

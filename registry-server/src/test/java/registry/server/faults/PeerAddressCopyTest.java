@@ -1,0 +1,53 @@
+package registry.server.faults;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.server.faults.FaultCluster.Node;
+import registry.server.raft.RaftDisk;
+import registry.server.storage.RowCopies;
+
+/** The copy of the peers' addresses tells a server with a damaged database that it has peers. */
+class PeerAddressCopyTest {
+    @TempDir Path tmp;
+
+    @Test
+    void missingCopyDoesNotMeanThatServerHasNoPeers() {
+        try (var cluster = new FaultCluster(tmp, 1).start()) {
+            Path dataDir = cluster.nodes.getFirst().life().dir;
+            await().atMost(60, SECONDS)
+                    .untilAsserted(() ->
+                            assertThat(RaftDisk.hasPeers(new RowCopies(dataDir).read()))
+                                    .contains(false));
+        }
+        assertThat(RaftDisk.hasPeers(List.of())).isEmpty();
+    }
+
+    @Test
+    void restartRewritesLostCopyAlthoughAddressesAreUnchanged() {
+        try (var cluster = new FaultCluster(tmp, 3).start()) {
+            Node node = cluster.nodes.getFirst();
+            awaitCopies(node);
+
+            // The simulated crash leaves only the database and the snapshots.
+            node.kill(false);
+            node.start();
+
+            awaitCopies(node);
+        }
+    }
+
+    private static void awaitCopies(Node node) {
+        await().atMost(60, SECONDS)
+                .untilAsserted(() -> {
+                    List<RowCopies.Row> copies = new RowCopies(node.life().dir).read();
+                    assertThat(RaftDisk.hasPeers(copies)).contains(true);
+                    assertThat(RaftDisk.clusterId(copies)).isNotEmpty();
+                });
+    }
+}
