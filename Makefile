@@ -74,6 +74,7 @@ it: test-programs build ## integration tests against target/registry
 	@$(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(IT)
 
 soak: test-programs build ## the long tests
+	@sh dev/test-programs.sh soak
 	@echo "SEED=$(SEED)"
 	@sh dev/earlier.sh target/earlier
 	@$(MVN) -pl registry-agent -am test $(SOAK) $(TEST)

@@ -1,10 +1,11 @@
 #!/bin/sh
 # Makes sure that the programs used by the tests are installed. As root on a system with apt, the script installs
 # the missing programs. Otherwise it prints the command that installs them and exits with status 1.
+# With the argument "soak", it includes the programs that only `make soak` needs.
 set -eu
 PATH=$PATH:/usr/sbin:/sbin
 
-# Each entry is PROGRAM=DEBIAN_PACKAGE.
+# Each entry is PROGRAM=DEBIAN_PACKAGE. PROGRAM is a command or the absolute path of a file.
 required='
     chromium=chromium
     curl=curl
@@ -17,11 +18,18 @@ required='
     openssl=openssl
     python3=python3
 '
+if [ "${1:-}" = soak ]; then
+    required="$required
+        patroni=patroni
+        /usr/lib/postgresql=postgresql
+        /usr/lib/python3/dist-packages/consul=python3-consul
+    "
+fi
 
 programs=
 packages=
 for entry in $required; do
-    if ! command -v "${entry%=*}" >/dev/null; then
+    if ! command -v "${entry%=*}" >/dev/null && [ ! -e "/${entry%=*}" ]; then
         programs="$programs ${entry%=*}"
         packages="$packages ${entry#*=}"
     fi

@@ -8,11 +8,13 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
+import javax.net.ServerSocketFactory;
 
 /**
  * A backend that answers every request with its name, and that can die as a killed process does:
@@ -21,6 +23,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 final class BackendServer implements AutoCloseable {
     private final String name;
     private final int port;
+    private final Duration delay;
     private final ServerSocket server;
     private final Set<Socket> open = ConcurrentHashMap.newKeySet();
     private final CountDownLatch released = new CountDownLatch(1);
@@ -35,8 +38,19 @@ final class BackendServer implements AutoCloseable {
     }
 
     BackendServer(String name, int wantedPort) throws IOException {
+        this(name, wantedPort, ServerSocketFactory.getDefault(), Duration.ZERO);
+    }
+
+    /** Creates a backend that delays its response to every path except the health endpoints. */
+    BackendServer(String name, ServerSocketFactory sockets, Duration delay) throws IOException {
+        this(name, 0, sockets, delay);
+    }
+
+    private BackendServer(String name, int wantedPort, ServerSocketFactory sockets, Duration delay)
+            throws IOException {
         this.name = name;
-        server = new ServerSocket();
+        this.delay = delay;
+        server = sockets.createServerSocket();
         server.setReuseAddress(true);
         server.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), wantedPort), 1024);
         port = server.getLocalPort();
@@ -101,6 +115,7 @@ final class BackendServer implements AutoCloseable {
                 boolean isCheck = text.startsWith("get /health");
                 if (!isCheck) {
                     lastRequest = head.toString();
+                    Thread.sleep(delay);
                 }
                 (isCheck ? checks : requests).incrementAndGet();
                 if (text.startsWith("get /slow") || isCheck && stallsChecks) {

@@ -1,6 +1,5 @@
 package registry.haproxy;
 
-import registry.haproxy.runtime.Slot;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -15,6 +14,7 @@ import java.util.List;
 import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.InputReader;
+import registry.haproxy.runtime.Slot;
 
 /** Somebody reloads HAProxy. Connections that the worker before has are served as all others. */
 final class CompanionReloadTest extends CompanionSite {

@@ -1,7 +1,5 @@
 package registry.haproxy;
 
-import registry.haproxy.runtime.Slot;
-import registry.haproxy.engine.StatusBoard;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -16,6 +14,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.haproxy.config.InputReader;
+import registry.haproxy.engine.StatusBoard;
+import registry.haproxy.runtime.Slot;
 
 class RendererMainTest {
     @TempDir private Path folder;

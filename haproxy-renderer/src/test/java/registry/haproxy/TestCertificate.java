@@ -9,6 +9,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
 import java.util.Base64;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManagerFactory;
 
 /** A certificate for {@code localhost} that vouches for itself, made with the JDK's keytool. */
 public final class TestCertificate {
@@ -40,6 +43,19 @@ public final class TestCertificate {
         Files.writeString(alone, certificate);
         Files.writeString(
                 both, certificate + pem("PRIVATE KEY", keys.getKey("a", password).getEncoded()));
+    }
+
+    /** Returns a context that presents and trusts the certificate that {@link #write} created. */
+    static SSLContext context(Path both) throws Exception {
+        char[] password = "secret".toCharArray();
+        KeyStore keys = KeyStore.getInstance(both.resolveSibling("store.p12").toFile(), password);
+        var keyManagers = KeyManagerFactory.getInstance("PKIX");
+        keyManagers.init(keys, password);
+        var trustManagers = TrustManagerFactory.getInstance("PKIX");
+        trustManagers.init(keys);
+        SSLContext context = SSLContext.getInstance("TLS");
+        context.init(keyManagers.getKeyManagers(), trustManagers.getTrustManagers(), null);
+        return context;
     }
 
     private static String pem(String type, byte[] content) {

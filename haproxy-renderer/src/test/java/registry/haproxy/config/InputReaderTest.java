@@ -4,17 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.net.URI;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import registry.haproxy.RendererMain;
-import registry.haproxy.TestCertificate;
 import registry.haproxy.config.RendererConfig.CheckType;
 import registry.haproxy.config.RendererConfig.Mode;
 import registry.haproxy.config.RendererConfig.ServiceConfig;
@@ -28,37 +22,6 @@ class InputReaderTest {
                 InputReader.read(Path.of("src/main/dist/etc/registry-haproxy.yaml"));
         assertThat(config.services()).hasSize(1);
         assertThat(config.haproxy().global()).contains("user haproxy");
-    }
-
-    /**
-     * Every YAML block of the page is an input that HAProxy accepts too, with the files it names.
-     */
-    @Test
-    void theExamplesOfThePageAreRight(@TempDir Path folder) throws Exception {
-        String page = Files.readString(Path.of("../docs/haproxy.md"));
-        Path certificates = Files.createDirectory(folder.resolve("certs"));
-        TestCertificate.write(certificates.resolve("shop.pem"), certificates.resolve("ca.pem"));
-        Path haproxy = Files.createDirectories(folder.resolve("haproxy/conf.d")).getParent();
-        Files.writeString(haproxy.resolve("haproxy.tmpl"), blocks(page, "haproxy").getFirst());
-        Files.writeString(
-                haproxy.resolve("haproxy.cfg"),
-                "global\n    localpeer lb1\npeers lbs\n    peer lb1 127.0.0.1:1024\n");
-        List<String> examples = blocks(page, "yaml");
-        assertThat(examples).hasSizeGreaterThanOrEqualTo(8);
-        for (String example : examples) {
-            Path file = Files.writeString(folder.resolve("in.yaml"), example);
-            assertThat(RendererMain.execute("check", "-config", file.toString()))
-                    .as(example)
-                    .isZero();
-        }
-    }
-
-    private static List<String> blocks(String page, String language) {
-        return Pattern.compile("```" + language + "\\n(.*?)```", Pattern.DOTALL)
-                .matcher(page)
-                .results()
-                .map(found -> found.group(1))
-                .toList();
     }
 
     @Test

@@ -1,0 +1,94 @@
+package registry.haproxy;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
+import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import registry.haproxy.config.InputReader;
+import registry.haproxy.config.RendererConfig;
+
+/**
+ * An example configuration from docs/haproxy.md.
+ *
+ * @param title the line number and the heading of the example
+ * @param template the nearest HAProxy template above the example; empty if there is none
+ */
+record Recipe(String title, String yaml, String template) {
+    private static final Path DOCUMENT = Path.of("../docs/haproxy.md");
+    private static final Pattern BLOCK =
+            Pattern.compile("(?ms)^```(\\w+)[^\\n]*\\n(.*?)^```|^#+ ([^\\n]+)");
+    private static final Pattern BIND_PORT = Pattern.compile("([\\d.]*|\\[::1]):(\\d+)\\b");
+
+    /** Returns every YAML block of the document. */
+    static List<Recipe> all() throws IOException {
+        String document = Files.readString(DOCUMENT);
+        List<Recipe> recipes = new ArrayList<>();
+        String heading = "";
+        String template = "";
+        for (MatchResult block : BLOCK.matcher(document).results().toList()) {
+            if (block.group(3) != null) {
+                heading = block.group(3);
+            } else if (block.group(1).equals("haproxy")) {
+                template = block.group(2);
+            } else if (block.group(1).equals("yaml")) {
+                long line = document.substring(0, block.start()).lines().count() + 1;
+                recipes.add(new Recipe("line " + line + ": " + heading, block.group(2), template));
+            }
+        }
+        return recipes;
+    }
+
+    /**
+     * Writes the recipe's files to a directory and returns its configuration. Only the parts that
+     * depend on the host are changed: ports, paths, the user, logging and the certificate's name.
+     */
+    RendererConfig install(Path folder, URI agent) throws IOException {
+        Map<String, Integer> ports = new HashMap<>();
+        var mapper = new YAMLMapper();
+        var root = (ObjectNode) mapper.readTree(localize(yaml, folder, ports));
+        root.put("agents", agent.toString()).put("data_dir", "data");
+        ObjectNode haproxy = root.withObjectProperty("haproxy");
+        haproxy.put("socket", "ha.sock").put("master_socket", "master.sock");
+        haproxy.put("binary", RealHaproxy.binary());
+        if (!haproxy.has("config")) {
+            haproxy.put("config", "generated.cfg");
+        }
+        if (haproxy.path("global").isNull()) {
+            haproxy.remove("global");
+        }
+        Path files = Files.createDirectories(folder.resolve("haproxy/conf.d")).getParent();
+        Files.writeString(files.resolve("haproxy.tmpl"), localize(template, folder, ports));
+        Files.writeString(files.resolve("haproxy.cfg"), "global\n    maxconn 100\n");
+        return InputReader.parse(folder.resolve("input.yaml"), mapper.writeValueAsString(root));
+    }
+
+    private static String localize(String text, Path folder, Map<String, Integer> ports) {
+        String local =
+                text.replaceAll("(?m)^\\s*(- )?(log|user|group) .*\\n", "")
+                        .replace("/var/lib/registry-haproxy", folder + "/data")
+                        .replace("/etc/haproxy/certs", folder + "/certs/shop.pem")
+                        .replace("shop.internal", "localhost")
+                        // The backends of the test respond to checks on their own port.
+                        .replace("port 8008 ", "");
+        return Pattern.compile("\\bbind\\b.*")
+                .matcher(local)
+                .replaceAll(line -> Matcher.quoteReplacement(withFreePorts(line.group(), ports)));
+    }
+
+    private static String withFreePorts(String line, Map<String, Integer> ports) {
+        return BIND_PORT
+                .matcher(line)
+                .replaceAll(bind ->
+                        "127.0.0.1:"
+                                + ports.computeIfAbsent(bind.group(), _ -> RealHaproxy.freePort()));
+    }
+}

@@ -1,0 +1,314 @@
+package registry.haproxy;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.DynamicTest.dynamicTest;
+
+import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import javax.net.ServerSocketFactory;
+import javax.net.SocketFactory;
+import javax.net.ssl.SSLContext;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.TestFactory;
+import org.junit.jupiter.api.io.TempDir;
+import registry.api.json.Json;
+import registry.haproxy.config.RendererConfig;
+import registry.haproxy.config.RendererConfig.FrontendConfig;
+import registry.haproxy.config.RendererConfig.Route;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.runtime.Master;
+
+/**
+ * Runs every example of docs/haproxy.md in a real HAProxy with concurrent clients, slow instances
+ * and a reload. No request may fail or reach another service. {@code -Dhaproxy=PATH} selects
+ * another HAProxy version.
+ */
+final class RecipesTest {
+    /** Applies to every path except the health endpoints. */
+    private static final Duration RESPONSE_DELAY = Duration.ofMillis(700);
+
+    private static final int INSTANCES = 2;
+    private static final int CLIENTS_PER_TARGET = 4;
+    private static final String PUBLISHED_SERVICE = "published";
+
+    /** The recipes mostly wait, so they run with more parallelism than other tests. */
+    @AutoClose private final ExecutorService runs = Executors.newFixedThreadPool(6);
+
+    @TempDir Path root;
+    private SSLContext tls;
+
+    /** A way to reach a service through HAProxy. */
+    private record Target(String service, int port, boolean tls, String host, String path) {}
+
+    @TestFactory
+    List<DynamicTest> everyRecipeServesAllRequests() throws Exception {
+        TestCertificate.write(root.resolve("shop.pem"), root.resolve("ca.pem"));
+        tls = TestCertificate.context(root.resolve("shop.pem"));
+        List<DynamicTest> tests = new ArrayList<>();
+        for (Recipe recipe : Recipe.all()) {
+            Path folder = root.resolve(Integer.toString(tests.size()));
+            Future<?> run =
+                    runs.submit(() -> {
+                        run(recipe, folder);
+                        return null;
+                    });
+            tests.add(dynamicTest(recipe.title(), run::get));
+        }
+        assertThat(tests).hasSizeGreaterThan(15);
+        return tests;
+    }
+
+    private void run(Recipe recipe, Path folder) throws Exception {
+        Path certificates = Files.createDirectories(folder.resolve("certs"));
+        for (String file : List.of("shop.pem", "ca.pem")) {
+            Files.copy(root.resolve(file), certificates.resolve(file));
+        }
+        List<BackendServer> backends = new ArrayList<>();
+        try (var registry = new StubRegistry()) {
+            RendererConfig config = recipe.install(folder, registry.uri());
+            registerInstances(config, registry, backends);
+            try (var renderer =
+                    new Renderer(
+                            config,
+                            true,
+                            Redirect.appendTo(folder.resolve("haproxy.log").toFile()))) {
+                renderer.start();
+                await().atMost(120, SECONDS)
+                        .untilAsserted(() -> assertAllInstancesUp(renderer, config));
+                sendTraffic(targets(config), Master.of(config.haproxy().masterSocket()));
+            }
+        } finally {
+            for (BackendServer backend : backends) {
+                backend.close();
+            }
+        }
+    }
+
+    private static void assertAllInstancesUp(Renderer renderer, RendererConfig config) {
+        assertThat(renderer.report().path("inStep").asBoolean())
+                .as("%s", renderer.report())
+                .isTrue();
+        assertThat(renderer.report().path("services"))
+                .hasSize(config.services().size() + config.publish().size())
+                .allMatch(row -> row.path("up").asInt() > 0 && row.path("down").asInt() == 0);
+    }
+
+    /** Registers instances that match the selectors of every service. */
+    private void registerInstances(
+            RendererConfig config, StubRegistry registry, List<BackendServer> backends)
+            throws IOException {
+        Map<String, List<ServiceConfig>> users = new HashMap<>();
+        config.services()
+                .forEach(service ->
+                        users.computeIfAbsent(service.service(), _ -> new ArrayList<>())
+                                .add(service));
+        for (var rule : config.publish()) {
+            users.put(PUBLISHED_SERVICE, List.of());
+            registry.tag(PUBLISHED_SERVICE, rule.path("tag").asText());
+        }
+        for (var entry : users.entrySet()) {
+            boolean usesTls =
+                    entry.getValue().stream().anyMatch(service -> service.serverTls() != null);
+            ServerSocketFactory sockets =
+                    usesTls ? tls.getServerSocketFactory() : ServerSocketFactory.getDefault();
+            for (int number = 0; number < INSTANCES; number++) {
+                var backend = new BackendServer(entry.getKey(), sockets, RESPONSE_DELAY);
+                backends.add(backend);
+                Map<String, String> meta = new HashMap<>();
+                String address = "127.0.0.1";
+                for (ServiceConfig service : entry.getValue()) {
+                    meta.putAll(service.meta());
+                    if (service.portFromMeta() != null) {
+                        meta.put(service.portFromMeta(), Integer.toString(backend.port()));
+                    }
+                    address = service.hostnames() ? "localhost" : address;
+                }
+                String fields =
+                        "\"Address\":\"%s\",\"Tags\":[\"%s\"],\"Meta\":%s"
+                                .formatted(
+                                        address,
+                                        number == 0 ? "stable" : "canary",
+                                        new String(Json.write(meta), US_ASCII));
+                registry.putWith(entry.getKey(), "i" + number, backend.port(), fields);
+            }
+        }
+    }
+
+    private static List<Target> targets(RendererConfig config) {
+        String template =
+                config.haproxy().template() == null ? "" : config.haproxy().template().text();
+        List<Target> targets = new ArrayList<>();
+        for (ServiceConfig service : config.services()) {
+            for (String bind : service.bind()) {
+                targets.add(
+                        new Target(service.service(), port(bind), service.tls() != null, "x", "/"));
+            }
+            Matcher own =
+                    Pattern.compile("listen " + service.key() + "\\s+bind (.*)").matcher(template);
+            if (own.find()) {
+                targets.add(new Target(service.service(), port(own.group(1)), false, "x", "/"));
+            }
+            for (Route route : service.routes()) {
+                for (String key : route.keys()) {
+                    String[] hostAndPath = key.replace("*", "any").split("/", 2);
+                    targets.add(
+                            routed(
+                                    config,
+                                    route.frontend(),
+                                    service.service(),
+                                    hostAndPath[0],
+                                    "/" + hostAndPath[1]));
+                }
+            }
+        }
+        for (var rule : config.publish()) {
+            String host = rule.path("host").asText().replace("{name}", PUBLISHED_SERVICE);
+            targets.add(
+                    routed(config, rule.path("frontend").asText(), PUBLISHED_SERVICE, host, "/"));
+        }
+        assertThat(targets).isNotEmpty();
+        return targets;
+    }
+
+    private static Target routed(
+            RendererConfig config, String key, String service, String host, String path) {
+        FrontendConfig frontend =
+                config.frontends().stream()
+                        .filter(each -> each.key().equals(key))
+                        .findFirst()
+                        .orElseThrow();
+        if (frontend.bind().isEmpty()) {
+            String bind =
+                    config.haproxy()
+                            .template()
+                            .text()
+                            .replaceFirst("(?s).*\\bfrontend \\S+\\s+bind ([^\\n]*).*", "$1");
+            return new Target(service, port(bind), bind.contains(" ssl"), host, path);
+        }
+        return new Target(
+                service, port(frontend.bind().getFirst()), frontend.tls() != null, host, path);
+    }
+
+    private static int port(String bind) {
+        return Integer.parseInt(bind.replaceFirst("[^:]*:(\\d+).*", "$1"));
+    }
+
+    private void sendTraffic(List<Target> targets, Master master) throws Exception {
+        Queue<String> failures = new ConcurrentLinkedQueue<>();
+        List<Client> clients = new ArrayList<>();
+        try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            try {
+                for (Target target : targets) {
+                    for (int number = 0; number < CLIENTS_PER_TARGET; number++) {
+                        clients.add(new Client(target, number % 2 == 0, failures));
+                        threads.execute(clients.getLast());
+                    }
+                }
+                awaitMoreResponses(clients, 1);
+                Set<Long> before = master.look().workers();
+                master.reload();
+                await().atMost(120, SECONDS)
+                        .ignoreExceptions()
+                        .until(
+                                () -> master.look().workers(),
+                                workers -> !workers.isEmpty() && !workers.equals(before));
+                awaitMoreResponses(clients, 3);
+            } finally {
+                clients.forEach(client -> client.stopped = true);
+            }
+        }
+        assertThat(failures).isEmpty();
+    }
+
+    private static void awaitMoreResponses(List<Client> clients, int count) {
+        Map<Client, Integer> goals = new HashMap<>();
+        clients.forEach(client -> goals.put(client, client.completed.get() + count));
+        await().atMost(120, SECONDS)
+                .until(() ->
+                        clients.stream()
+                                .allMatch(client ->
+                                        client.stopped
+                                                || client.completed.get() >= goals.get(client)));
+    }
+
+    /** Sends one request after another and never retries. HAProxy does not retry POST either. */
+    private final class Client implements Runnable {
+        private final Target target;
+        private final boolean keepAlive;
+        private final Queue<String> failures;
+        private final AtomicInteger completed = new AtomicInteger();
+        private volatile boolean stopped;
+
+        Client(Target target, boolean keepAlive, Queue<String> failures) {
+            this.target = target;
+            this.keepAlive = keepAlive;
+            this.failures = failures;
+        }
+
+        @Override
+        public void run() {
+            SocketFactory sockets =
+                    target.tls() ? tls.getSocketFactory() : SocketFactory.getDefault();
+            while (!stopped) {
+                try (Socket socket =
+                        sockets.createSocket(InetAddress.getLoopbackAddress(), target.port())) {
+                    socket.setSoTimeout(60_000);
+                    boolean reusable = true;
+                    while (reusable && !stopped) {
+                        reusable = request(socket) && keepAlive;
+                        completed.incrementAndGet();
+                    }
+                } catch (IOException e) {
+                    failures.add(target + ": " + e);
+                    stopped = true;
+                }
+            }
+        }
+
+        /** Returns whether the connection can be used again. */
+        private boolean request(Socket socket) throws IOException {
+            String request = "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Length: 0\r\n\r\n";
+            socket.getOutputStream()
+                    .write(request.formatted(target.path(), target.host()).getBytes(US_ASCII));
+            var head = new StringBuilder();
+            while (head.indexOf("\r\n\r\n") < 0) {
+                int next = socket.getInputStream().read();
+                if (next < 0) {
+                    throw new IOException("connection closed");
+                }
+                head.append((char) next);
+            }
+            String headers = head.toString().toLowerCase(Locale.ROOT);
+            int length =
+                    Integer.parseInt(headers.replaceFirst("(?s).*content-length: (\\d+).*", "$1"));
+            String body = new String(socket.getInputStream().readNBytes(length), US_ASCII);
+            if (!headers.startsWith("http/1.1 200") || !body.equals(target.service())) {
+                throw new IOException("unexpected response: " + head + body);
+            }
+            return !headers.contains("connection: close");
+        }
+    }
+}

@@ -1,0 +1,241 @@
+package registry.it.haproxy;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.concurrent.TimeUnit.MINUTES;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.OffsetDateTime;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.locks.LockSupport;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.api.client.RegistryClient;
+import registry.it.LauncherProcess;
+import registry.it.Ports;
+
+/**
+ * A PostgreSQL pair under Patroni fails over behind the recipe of docs/haproxy.md while pooled
+ * clients write. HAProxy's own log shows when each connection was open and when each member was up.
+ */
+@Tag("soak")
+final class PatroniIT {
+    private static final int POOL_SIZE = 8;
+
+    /** The last clients reconnect for each write, to probe where new connections go. */
+    private static final int RECONNECTING_CLIENTS = 2;
+
+    private static final long CLOSE_DEADLINE_MILLIS = 1_000;
+
+    /** HAProxy takes the times of log lines and of connections from the clocks of two threads. */
+    private static final long CLOCK_MARGIN_MILLIS = 50;
+
+    private static final String LOGGING =
+            """
+            global: [log stdout format iso local0]
+            defaults: [log global, 'log-format "connection %s %Ts%ms %Tw %Tc %Tt"']
+            """;
+    private static final Pattern CONNECTION =
+            Pattern.compile("connection (srv\\d+) (\\d+) (\\d+) (\\d+) \\+?(\\d+)");
+    private static final Pattern MARK =
+            Pattern.compile(
+                    "(?m)^(\\d{4}-\\S+) Server postgres/(srv\\d+) is (UP, reason: Layer7 check passed|DOWN|going DOWN)");
+
+    @AutoClose private final LauncherProcess agent = LauncherProcess.agent().start();
+    @TempDir Path folder;
+    private final int[] ports = Ports.free(2);
+    private final int restPort = ports[1];
+
+    /** The member that accepted the last write of each client. */
+    private final Map<Integer, String> lastWrite = new ConcurrentHashMap<>();
+
+    private final Queue<String> replicaConnections = new ConcurrentLinkedQueue<>();
+    private volatile boolean stopped;
+
+    @Test
+    void clientsWriteOnlyToCheckedPrimary() throws Exception {
+        String recipe = recipe();
+        try (var first = new PatroniMember(folder, "127.0.0.11", ports[0], restPort, agent);
+                var second = new PatroniMember(folder, "127.0.0.12", ports[0], restPort, agent);
+                Site site =
+                        Site.start(
+                                folder,
+                                agent,
+                                it ->
+                                        it.writeInput(
+                                                LOGGING,
+                                                recipe.replace(":5432", ":" + it.front())))) {
+            try (ExecutorService clients = Executors.newVirtualThreadPerTaskExecutor()) {
+                try {
+                    first.start();
+                    await().atMost(3, MINUTES).ignoreExceptions().until(() -> createTable(site));
+                    for (int number = 0; number < POOL_SIZE; number++) {
+                        int client = number;
+                        clients.execute(() -> write(client, site.front()));
+                    }
+                    failOver(site, first, second);
+                } catch (RuntimeException | AssertionError e) {
+                    throw new AssertionError(site.logs() + first.logTail() + second.logTail(), e);
+                } finally {
+                    stopped = true;
+                }
+            }
+            Site.await(() -> site.haproxy().connections("postgres", ports[0]) == 0);
+            assertThat(replicaConnections).isEmpty();
+            verifyLog(Files.readString(folder.resolve("haproxy.log")));
+        }
+    }
+
+    private String recipe() throws IOException {
+        String document = Files.readString(Path.of("../docs/haproxy.md"));
+        int section = document.indexOf("### PostgreSQL with Patroni");
+        int start = document.indexOf("\nservices:", section) + 1;
+        return document.substring(start, document.indexOf("```", start))
+                .replace("port 8008", "port " + restPort);
+    }
+
+    private void failOver(Site site, PatroniMember first, PatroniMember second) throws Exception {
+        awaitWritesOn(first);
+        startAsReplica(site, second);
+
+        // The former primary keeps running and accepts writes. Its pool is in an old worker.
+        site.reloadHaproxy();
+        awaitWritesOn(first);
+        first.killPatroni();
+        awaitWritesOn(second);
+        startAsReplica(site, first);
+
+        // A planned switchover, after a restart of registry-haproxy.
+        site.reloadHaproxy();
+        site.killCompanion();
+        site.startCompanion();
+        Site.await(site::hasCompanionStarted);
+        String request =
+                "{\"leader\": \"%s\", \"candidate\": \"%s\"}"
+                        .formatted(second.address(), first.address());
+        await().atMost(3, MINUTES)
+                .pollInterval(Duration.ofSeconds(1))
+                .ignoreExceptions()
+                .until(() ->
+                        callPatroni(first, "GET", "/primary", "")
+                                || callPatroni(second, "POST", "/switchover", request));
+        awaitWritesOn(first);
+        awaitReplica(site, second);
+
+        first.kill();
+        awaitWritesOn(second);
+    }
+
+    private void startAsReplica(Site site, PatroniMember member) throws IOException {
+        member.start();
+        awaitReplica(site, member);
+    }
+
+    /** Waits until the member is a replica, and HAProxy has it as a server and has checked it. */
+    private void awaitReplica(Site site, PatroniMember member) {
+        await().atMost(3, MINUTES)
+                .ignoreExceptions()
+                .until(() ->
+                        callPatroni(member, "GET", "/replica?lag=1MB", "")
+                                && site.report().contains(member.address() + " down"));
+    }
+
+    private boolean callPatroni(PatroniMember member, String method, String path, String body)
+            throws IOException, InterruptedException {
+        try (var client =
+                new RegistryClient(
+                        URI.create("http://" + member.address() + ":" + restPort), null)) {
+            return client.send(method, path, body.getBytes(UTF_8), Duration.ofMinutes(1)).isOk();
+        }
+    }
+
+    private void awaitWritesOn(PatroniMember primary) {
+        lastWrite.clear();
+        await().atMost(3, MINUTES)
+                .untilAsserted(() ->
+                        assertThat(List.copyOf(lastWrite.values()))
+                                .hasSize(POOL_SIZE)
+                                .containsOnly(primary.address()));
+    }
+
+    private static boolean createTable(Site site) throws IOException {
+        try (var connection = new PostgresConnection(site.front())) {
+            connection.query("create table if not exists writes (client int)");
+            return true;
+        }
+    }
+
+    /** Writes until the test ends, and reconnects after an error as a connection pool does. */
+    private void write(int client, int port) {
+        String insert =
+                "insert into writes values (" + client + ") returning host(inet_server_addr())";
+        while (!stopped) {
+            try (var connection = new PostgresConnection(port)) {
+                if (connection.query("select pg_is_in_recovery()").equals("t")) {
+                    replicaConnections.add(
+                            OffsetDateTime.now(ZoneOffset.UTC)
+                                    + " "
+                                    + connection.query("select inet_server_addr()"));
+                }
+                do {
+                    lastWrite.put(client, connection.query(insert));
+                    LockSupport.parkNanos(Duration.ofMillis(100).toNanos());
+                } while (!stopped && client < POOL_SIZE - RECONNECTING_CLIENTS);
+            } catch (IOException e) {
+                LockSupport.parkNanos(Duration.ofMillis(100).toNanos());
+            }
+        }
+    }
+
+    private static void verifyLog(String log) {
+        Map<String, TreeMap<Long, Boolean>> isUp = new HashMap<>();
+        for (MatchResult mark : MARK.matcher(log).results().toList()) {
+            long time = OffsetDateTime.parse(mark.group(1)).toInstant().toEpochMilli();
+            isUp.computeIfAbsent(mark.group(2), _ -> new TreeMap<>())
+                    .put(time, mark.group(3).startsWith("UP"));
+        }
+        List<Long> closeDelays = new ArrayList<>();
+        List<MatchResult> connections = CONNECTION.matcher(log).results().toList();
+        for (MatchResult connection : connections) {
+            TreeMap<Long, Boolean> marks = isUp.getOrDefault(connection.group(1), new TreeMap<>());
+            long accepted = Long.parseLong(connection.group(2));
+            long opened =
+                    accepted
+                            + Long.parseLong(connection.group(3))
+                            + Long.parseLong(connection.group(4));
+            long closed = accepted + Long.parseLong(connection.group(5));
+            Long from = marks.floorKey(opened - CLOCK_MARGIN_MILLIS);
+            assertThat(marks.subMap(from == null ? 0 : from, opened + CLOCK_MARGIN_MILLIS).values())
+                    .as(
+                            "state of the member at the start of \"%s\", marks %s",
+                            connection.group(), marks)
+                    .contains(true);
+            marks.subMap(opened, true, closed, true).entrySet().stream()
+                    .filter(mark -> !mark.getValue())
+                    .findFirst()
+                    .ifPresent(down -> closeDelays.add(closed - down.getKey()));
+        }
+        System.out.printf(
+                "connections=%d closed_after_mark_millis=%s%n", connections.size(), closeDelays);
+        assertThat(closeDelays).isNotEmpty().allMatch(delay -> delay <= CLOSE_DEADLINE_MILLIS);
+    }
+}

@@ -1,0 +1,106 @@
+package registry.it.haproxy;
+
+import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Stream;
+import registry.it.Launcher;
+import registry.it.LauncherProcess;
+
+/** One Patroni process and its PostgreSQL server, both from Debian's packages. */
+final class PatroniMember implements AutoCloseable {
+    private static final Path POSTGRES_VERSIONS = Path.of("/usr/lib/postgresql");
+
+    private final Path folder;
+    private final String address;
+    private Process patroni;
+
+    /** Writes the configuration. All members use the same ports on different loopback addresses. */
+    PatroniMember(Path parent, String address, int port, int restPort, LauncherProcess agent)
+            throws IOException {
+        this.folder = Files.createDirectory(parent.resolve(address));
+        this.address = address;
+        Files.writeString(
+                folder.resolve("patroni.yaml"),
+                """
+                scope: postgres
+                name: "%1$s"
+                restapi: {listen: "%1$s:%3$d", connect_address: "%1$s:%3$d"}
+                consul: {host: "%4$s", register_service: true, service_check_interval: 1s}
+                watchdog: {mode: "off"}
+                bootstrap:
+                  dcs: {ttl: 20, loop_wait: 1, retry_timeout: 8, postgresql: {use_pg_rewind: true}}
+                  initdb: [no-sync, data-checksums]
+                postgresql:
+                  listen: "%1$s:%2$d"
+                  connect_address: "%1$s:%2$d"
+                  data_dir: %5$s/data
+                  pgpass: %5$s/pgpass
+                  bin_dir: %6$s
+                  authentication: {superuser: {username: postgres}, replication: {username: postgres}}
+                  pg_hba: [host all all 127.0.0.0/8 trust, host replication all 127.0.0.0/8 trust]
+                  parameters: {unix_socket_directories: "", fsync: "off", shared_buffers: 16MB, wal_keep_size: 256MB}
+                """
+                        .formatted(address, port, restPort, agent.http(), folder, binaries()));
+    }
+
+    private static Path binaries() throws IOException {
+        try (Stream<Path> versions = Files.list(POSTGRES_VERSIONS)) {
+            return versions.max(Comparator.naturalOrder()).orElseThrow().resolve("bin");
+        }
+    }
+
+    String address() {
+        return address;
+    }
+
+    void start() throws IOException {
+        List<String> command = new ArrayList<>();
+        if (System.getProperty("user.name").equals("root")) {
+            // PostgreSQL does not run as root. In this namespace, root appears as nobody.
+            command.addAll(List.of("unshare", "--user", "--map-user=65534", "--map-group=65534"));
+        }
+        command.addAll(List.of("patroni", folder.resolve("patroni.yaml").toString()));
+        var builder =
+                new ProcessBuilder(command).directory(folder.toFile()).redirectErrorStream(true);
+        Launcher.forgetConsulVariables(builder);
+        patroni = builder.redirectOutput(Redirect.appendTo(folder.resolve("log").toFile())).start();
+    }
+
+    /** Kills only Patroni. PostgreSQL keeps running in its current role. */
+    void killPatroni() {
+        Site.kill(patroni);
+    }
+
+    /** Kills Patroni and PostgreSQL, as a crash of the host does. */
+    void kill() throws IOException {
+        killPatroni();
+        Path pidFile = folder.resolve("data/postmaster.pid");
+        if (Files.exists(pidFile)) {
+            ProcessHandle.of(Long.parseLong(Files.readAllLines(pidFile).getFirst()))
+                    .filter(process ->
+                            process.info().commandLine().orElse("").contains(folder.toString()))
+                    .ifPresent(postmaster -> {
+                        List<ProcessHandle> children = postmaster.descendants().toList();
+                        postmaster.destroyForcibly();
+                        children.forEach(ProcessHandle::destroyForcibly);
+                    });
+        }
+    }
+
+    String logTail() throws IOException {
+        String log = patroni == null ? "" : Files.readString(folder.resolve("log"));
+        return "--- patroni " + address + ":\n" + log.substring(Math.max(0, log.length() - 3_000));
+    }
+
+    @Override
+    public void close() throws IOException {
+        if (patroni != null) {
+            kill();
+        }
+    }
+}

@@ -1,0 +1,142 @@
+package registry.it.haproxy;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentSkipListMap;
+import registry.it.haproxy.EchoClient.Protocol;
+import registry.it.haproxy.EchoClient.StreamRefusedException;
+
+/**
+ * Compares what clients observe with what the test did to the instances. The only failures allowed
+ * are those inside a killed instance, connections closed after the drain time, and HTTP/2 streams
+ * that were refused as safe to retry. Instances are named {@code SERVICE-NUMBER}. Thread-safe.
+ */
+final class TrafficAudit {
+    /** How long an instance may receive traffic after it should have stopped, on a busy host. */
+    static final Duration REMOVAL_MARGIN = Duration.ofSeconds(20);
+
+    private final Duration drain;
+    private final Map<String, Instant> leftAt = new ConcurrentHashMap<>();
+
+    /** When the last socket of each killed instance was closed. */
+    private final Map<String, Instant> kills = new ConcurrentHashMap<>();
+
+    private final Queue<Rename> renames = new ConcurrentLinkedQueue<>();
+    private final Map<String, Long> counts = new ConcurrentSkipListMap<>();
+    private final Queue<String> violations = new ConcurrentLinkedQueue<>();
+
+    private record Rename(String service, Instant from, Instant to) {}
+
+    /**
+     * One message of a client.
+     *
+     * @param connected when its connection was opened
+     * @param peer the instance at the other end of a tunnel; null if that is not known
+     */
+    record Message(
+            Protocol protocol, String service, Instant connected, Instant sent, String peer) {}
+
+    /** An action of the test whose start and end are recorded. */
+    interface Action {
+        void run() throws IOException;
+    }
+
+    TrafficAudit(Duration drain) {
+        this.drain = drain;
+    }
+
+    /** Records that an instance is about to be deregistered or put into maintenance. */
+    void leaving(String instance) {
+        leftAt.putIfAbsent(instance, Instant.now());
+    }
+
+    void killing(String instance, Action kill) throws IOException {
+        kills.put(instance, Instant.MAX);
+        kill.run();
+        kills.put(instance, Instant.now());
+    }
+
+    /** Records the replacement of a service's backend, which drains all its open connections. */
+    void renaming(String service, Action rename) throws IOException {
+        var running = new Rename(service, Instant.now(), Instant.MAX);
+        renames.add(running);
+        rename.run();
+        renames.add(new Rename(service, running.from(), Instant.now()));
+        renames.remove(running);
+    }
+
+    void succeeded(Message message, String instance) {
+        count(message.protocol() + " ok");
+        Duration allowed = message.peer() == null ? REMOVAL_MARGIN : REMOVAL_MARGIN.plus(drain);
+        Instant left = leftAt.get(instance);
+        if (!isOf(message.service(), instance)) {
+            violation(message, "response from " + instance);
+        } else if (left != null && message.sent().isAfter(left.plus(allowed))) {
+            violation(message, "response from " + instance + ", which left at " + left);
+        }
+    }
+
+    void failed(Message message, IOException error) {
+        if (error instanceof StreamRefusedException) {
+            count(message.protocol() + " refused");
+        } else if (wasKilled(message)) {
+            count(message.protocol() + " killed");
+        } else if (wasDrained(message)) {
+            count(message.protocol() + " drained");
+        } else {
+            violation(message, error.toString());
+        }
+    }
+
+    /** Without a known peer, the message must have been in flight when an instance was killed. */
+    private boolean wasKilled(Message message) {
+        if (message.peer() != null) {
+            return kills.containsKey(message.peer());
+        }
+        return kills.entrySet().stream()
+                .anyMatch(kill ->
+                        isOf(message.service(), kill.getKey())
+                                && !kill.getValue().isBefore(message.sent()));
+    }
+
+    private boolean wasDrained(Message message) {
+        if (message.peer() == null) {
+            return false;
+        }
+        Instant drainedBefore = Instant.now().minus(drain);
+        return leftAt.getOrDefault(message.peer(), Instant.MAX).isBefore(drainedBefore)
+                || renames.stream()
+                        .anyMatch(rename ->
+                                rename.service().equals(message.service())
+                                        && rename.from().isBefore(drainedBefore)
+                                        && rename.to().isAfter(message.connected()));
+    }
+
+    private static boolean isOf(String service, String instance) {
+        return instance.startsWith(service + "-");
+    }
+
+    private void count(String outcome) {
+        counts.merge(outcome, 1L, Long::sum);
+    }
+
+    private void violation(Message message, String what) {
+        violations.add(Instant.now() + " " + what + ": " + message);
+    }
+
+    /** Returns the number of messages for each protocol and outcome. */
+    Map<String, Long> counts() {
+        return new TreeMap<>(counts);
+    }
+
+    List<String> violations() {
+        return violations.stream().limit(20).toList();
+    }
+}
