@@ -1,6 +1,5 @@
 package registry.haproxy;
 
-import registry.haproxy.config.RendererConfig.ServiceConfig;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -11,6 +10,7 @@ import registry.api.os.DurableFiles;
 import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.config.InputSchema;
 import registry.haproxy.config.RendererConfig;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
 import registry.haproxy.engine.ConfigFile;
 import registry.haproxy.engine.ConfigRenderer;
 import registry.haproxy.engine.PublishedServices;

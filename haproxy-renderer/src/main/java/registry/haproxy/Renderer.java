@@ -1,6 +1,5 @@
 package registry.haproxy;
 
-import registry.haproxy.engine.RemovedServices;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -26,6 +25,7 @@ import registry.haproxy.config.RendererConfig.HaproxyConfig;
 import registry.haproxy.engine.Engine;
 import registry.haproxy.engine.PublishedServices;
 import registry.haproxy.engine.Reloader;
+import registry.haproxy.engine.RemovedServices;
 import registry.haproxy.engine.ReportPublisher;
 import registry.haproxy.engine.StatusBoard;
 import registry.haproxy.engine.StatusServer;

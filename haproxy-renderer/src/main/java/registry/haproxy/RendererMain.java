@@ -1,9 +1,9 @@
 package registry.haproxy;
 
-import java.security.Security;
 import ch.qos.logback.classic.Level;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.security.Security;
 import java.util.List;
 import java.util.Map;
 import org.slf4j.Logger;

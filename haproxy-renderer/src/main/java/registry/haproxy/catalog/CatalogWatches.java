@@ -1,9 +1,9 @@
 package registry.haproxy.catalog;
 
-import java.util.Map;
-import java.util.HashMap;
 import java.io.IOException;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
 import registry.api.client.RegistryClient;

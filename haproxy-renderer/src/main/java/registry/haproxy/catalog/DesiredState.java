@@ -1,11 +1,9 @@
 package registry.haproxy.catalog;
 
-import java.net.InetAddress;
-import java.util.function.Predicate;
-import registry.haproxy.config.RendererConfig.Subset;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,6 +23,7 @@ import registry.api.json.Json;
 import registry.haproxy.config.AtomicFile;
 import registry.haproxy.config.RendererConfig;
 import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.RendererConfig.Subset;
 
 /**
  * What HAProxy should serve: the last good answer for each service, under its policy. It is stored

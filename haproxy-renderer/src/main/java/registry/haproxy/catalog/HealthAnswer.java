@@ -1,8 +1,5 @@
 package registry.haproxy.catalog;
 
-import java.util.stream.Stream;
-import java.util.stream.Collectors;
-import registry.haproxy.config.RendererConfig.Subset;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
@@ -15,10 +12,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
 import registry.haproxy.config.Printable;
 import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.RendererConfig.Subset;
 
 /**
  * One answer of {@code /v1/health/service/NAME}. Anyone who may register a service writes its

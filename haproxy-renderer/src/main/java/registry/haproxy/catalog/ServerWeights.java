@@ -1,10 +1,10 @@
 package registry.haproxy.catalog;
 
-import java.util.stream.IntStream;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import registry.haproxy.config.RendererConfig.Subset;
 
 /**

@@ -101,11 +101,11 @@ final class IneffectiveSettings {
         ConfigTemplate template = haproxy.template();
         if (template != null) {
             global.addAll(template.global());
-            if (lastValue(template.text(), "@(defaults)").isEmpty()) {
+            if (!hasLine(template.text(), "@defaults")) {
                 reject(section, "the template has no @defaults line", "defaults", "timeout");
             }
         }
-        if (!lastValue(String.join("\n", global), "maxconn\\s+(\\S+)").isEmpty()) {
+        if (hasLine(String.join("\n", global), "maxconn")) {
             reject(section, "the global section sets maxconn", "max_connections");
         }
     }
@@ -118,7 +118,7 @@ final class IneffectiveSettings {
                     "tls",
                     "default",
                     "frontend");
-        } else if (!lastValue(frontend.lines("frontend"), "(default_backend)").isEmpty()) {
+        } else if (hasLine(frontend.lines("frontend"), "default_backend")) {
             reject(frontend, "a line under frontend sets default_backend", "default");
         }
     }
@@ -139,12 +139,7 @@ final class IneffectiveSettings {
     private void checkBackend(Section service, String key) {
         String lines = templateSections.getOrDefault(key, "");
         if ("servers".equals(places.get(key))) {
-            String why = "the template defines this backend; set it in the section with @servers";
-            reject(service, why, "balance", "backend");
-            String mode = lastValue(lines, "mode\\s+(\\w+)");
-            if (!mode.isEmpty() && !mode.equals(service.text("mode"))) {
-                reject(service, "the template sets mode " + mode, "mode");
-            }
+            checkTemplateSection(service, BackendSection.of(lines));
         } else {
             String balance = "balance " + service.values().path("balance").asText("roundrobin");
             lines =
@@ -153,16 +148,30 @@ final class IneffectiveSettings {
                             root.child("haproxy").lines("defaults"),
                             balance,
                             service.lines("backend"));
-            if (!lastValue(service.lines("backend"), "(balance)").isEmpty()) {
+            if (hasLine(service.lines("backend"), "balance")) {
                 reject(service, "a line under backend sets balance", "balance");
             }
         }
         checkInstances(service);
-        checkWeights(service, lines);
+        checkWeights(service, BackendSection.of(lines));
         checkHealthCheck(service.child("check"));
         checkVerification(service.child("server_tls"));
         if (service.values().path("single_writer").asBoolean()) {
             checkSingleWriter(service);
+        }
+    }
+
+    private void checkTemplateSection(Section service, BackendSection section) {
+        String why = "the template defines this backend; set it in the section with @servers";
+        reject(service, why, "balance", "backend");
+        section.last("mode")
+                .filter(line -> !line.equals("mode " + service.text("mode")))
+                .ifPresent(line -> reject(service, "the template sets " + line, "mode"));
+        if (section.definesCheck()) {
+            reject(
+                    service.child("check"),
+                    "the section with @servers defines its own check",
+                    HTTP_CHECK_KEYS);
         }
     }
 
@@ -181,24 +190,25 @@ final class IneffectiveSettings {
         }
     }
 
-    /**
-     * @param lines the HAProxy directives that apply to the service's backend
-     */
-    private void checkWeights(Section service, String lines) {
-        String options = lines.replaceAll("#.*", "") + " " + service.text("server_options");
-        if (options.matches("(?s).*\\sagent-check\\b.*")) {
+    private void checkWeights(Section service, BackendSection section) {
+        String options = section.defaultServerOptions() + " " + service.text("server_options");
+        if (List.of(options.split(" ")).contains("agent-check")) {
             reject(
                     service,
                     "with agent-check, the instance's agent sets the weight",
                     "split",
                     "weights");
         }
-        String balance = lastValue(lines, "balance\\s+([\\w-]+)");
+        String balance =
+                section.last("balance")
+                        .orElse("balance roundrobin")
+                        .replaceFirst("balance ([\\w-]+).*", "$1");
         boolean keepsPercentages =
                 switch (balance) {
-                    case "", "roundrobin", "random" -> true;
+                    case "roundrobin", "random" -> true;
                     case "leastconn", "first", "static-rr" -> false;
-                    default -> lastValue(lines, "hash-type\\s+(\\S+)").equals("consistent");
+                    default ->
+                            section.last("hash-type").orElse("").startsWith("hash-type consistent");
                 };
         if (!keepsPercentages) {
             String why =
@@ -253,12 +263,7 @@ final class IneffectiveSettings {
         }
     }
 
-    /** Returns group 1 of the last line that starts with the pattern, or an empty string. */
-    private static String lastValue(String lines, String pattern) {
-        return Pattern.compile("(?m)^\\s*" + pattern + "\\b")
-                .matcher(lines)
-                .results()
-                .map(line -> line.group(1))
-                .reduce("", (_, last) -> last);
+    private static boolean hasLine(String lines, String firstWord) {
+        return Pattern.compile("(?m)^\\s*" + firstWord + "(\\s|$)").matcher(lines).find();
     }
 }

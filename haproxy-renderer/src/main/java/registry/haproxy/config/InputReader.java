@@ -1,7 +1,5 @@
 package registry.haproxy.config;
 
-import java.util.stream.Stream;
-import registry.haproxy.config.RendererConfig.Subset;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -23,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Stream;
 import registry.api.json.Json;
 import registry.api.os.DurableFiles;
 import registry.haproxy.config.RendererConfig.AgentsTls;
@@ -30,6 +29,7 @@ import registry.haproxy.config.RendererConfig.FrontendConfig;
 import registry.haproxy.config.RendererConfig.Mode;
 import registry.haproxy.config.RendererConfig.Route;
 import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.RendererConfig.Subset;
 
 /**
  * Makes a {@link RendererConfig} of an input file whose single values {@link InputSchema} checks.

@@ -9,6 +9,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.GoDuration;
+import registry.haproxy.config.BackendSection;
 import registry.haproxy.config.RendererConfig.CheckConfig;
 import registry.haproxy.config.RendererConfig.CheckType;
 import registry.haproxy.config.RendererConfig.ServiceConfig;

@@ -1,9 +1,8 @@
 package registry.haproxy.engine;
 
-import registry.haproxy.runtime.AdminSocket;
-import java.nio.file.Path;
 import java.lang.module.ModuleDescriptor.Version;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.HashMap;
@@ -20,6 +19,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.os.Sha256;
 import registry.haproxy.catalog.DesiredServer;
+import registry.haproxy.config.BackendSection;
 import registry.haproxy.config.ConfigTemplate;
 import registry.haproxy.config.Printable;
 import registry.haproxy.config.RendererConfig;
@@ -28,6 +28,7 @@ import registry.haproxy.config.RendererConfig.FrontendConfig;
 import registry.haproxy.config.RendererConfig.HaproxyConfig;
 import registry.haproxy.config.RendererConfig.Mode;
 import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.runtime.AdminSocket;
 import registry.haproxy.runtime.HaproxyVersion;
 
 /**
@@ -171,6 +172,27 @@ public final class ConfigRenderer {
         }
         return StateFiles.path(
                 config.haproxy(), servers.toString().getBytes(StandardCharsets.UTF_8));
+    }
+
+    /**
+     * Returns whether a slot may get another address. With {@code http-reuse never}, an idle server
+     * connection belongs to its client. Before 3.2, HAProxy neither reports such a connection nor
+     * stops using it when the address of its server changes.
+     */
+    boolean canReuseSlots(ServiceConfig service) {
+        return service.dynamic()
+                || isAtLeast("3.2")
+                || !lastDirective(service, "http-reuse").equals("http-reuse never");
+    }
+
+    /** Returns whether a server that is added at run time would lack its dynamic cookie. */
+    boolean omitsDynamicCookie(ServiceConfig service) {
+        return !isAtLeast("3.2") && lastDirective(service, "cookie").matches(".* dynamic( .*)?");
+    }
+
+    private String lastDirective(ServiceConfig service, String keyword) {
+        BackendSection section = sections.get(service.key());
+        return section == null ? "" : section.last(keyword).orElse("");
     }
 
     RouteMaps routes() {

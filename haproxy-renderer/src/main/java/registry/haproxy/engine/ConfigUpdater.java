@@ -1,14 +1,14 @@
 package registry.haproxy.engine;
 
-import registry.haproxy.config.RendererConfig.ServiceConfig;
-import java.util.Objects;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.config.RendererConfig.HaproxyConfig;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.RuntimeApi.Session;
 import registry.haproxy.runtime.Slot;

@@ -1,6 +1,5 @@
 package registry.haproxy.engine;
 
-import java.util.stream.Collectors;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.module.ModuleDescriptor.Version;
@@ -19,6 +18,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -304,10 +304,12 @@ public final class Engine implements Runnable {
 
     private void handOverWriters(Session session, List<SlotPlan> plans, List<String> problems)
             throws IOException {
+        // A full disk must not leave the service without a writer.
+        boolean cannotWrite = configUpdater.failure() != null;
         List<SlotPlan> ready =
                 plans.stream()
                         .filter(WriterHandover::isPending)
-                        .filter(plan -> configUpdater.isWritten(plan.service()))
+                        .filter(plan -> cannotWrite || configUpdater.isWritten(plan.service()))
                         .toList();
         // Checked last, because the step that wrote the file may have started a reload.
         if (!reloader.isPending()) {
@@ -431,10 +433,16 @@ public final class Engine implements Runnable {
             List<SlotPlan> plans, Map<String, List<Slot>> actual, List<String> problems) {
         for (SlotPlan plan : plans) {
             ServiceConfig service = plan.service();
-            int present = actual.getOrDefault(service.key(), List.of()).size();
-            if (!plan.unplaced().isEmpty()
-                    && !plan.isMakingRoom()
-                    && !slotLayout.grow(service, present)) {
+            if (plan.unplaced().isEmpty() || plan.isMakingRoom()) {
+                continue;
+            }
+            List<Slot> slots = actual.getOrDefault(service.key(), List.of());
+            long needed = slots.stream().filter(Slot::isInService).count() + plan.unplaced().size();
+            if (!renderer.canReuseSlots(service) && needed <= slots.size()) {
+                if (loaded == version) {
+                    reload(service.key() + ": all slots have been used");
+                }
+            } else if (!slotLayout.grow(service, slots.size())) {
                 int more = plan.unplaced().size();
                 String problem = service.key() + ": no slots for " + more + " instances";
                 problems.add(problem);

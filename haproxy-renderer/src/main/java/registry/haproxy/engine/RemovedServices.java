@@ -17,6 +17,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.os.DurableFiles;
 import registry.haproxy.catalog.DesiredState;
+import registry.haproxy.config.BackendSection;
 import registry.haproxy.config.ConfigTemplate;
 import registry.haproxy.config.RendererConfig;
 import registry.haproxy.config.RendererConfig.CheckType;

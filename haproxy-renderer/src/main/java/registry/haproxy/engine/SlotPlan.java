@@ -1,7 +1,5 @@
 package registry.haproxy.engine;
 
-import registry.haproxy.engine.CheckPolicy.Admission;
-import java.util.stream.Collectors;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -15,11 +13,13 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.engine.CheckPolicy.Admission;
 import registry.haproxy.runtime.Change;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.Slot;
@@ -72,7 +72,10 @@ public record SlotPlan(
             String options = service.dynamic() ? renderer.addedOptions(service) : "";
             Set<Endpoint> expired = desired.expired(service);
             Admission admission = renderer.check(service).admission();
-            plans.add(
+            if (!renderer.canReuseSlots(service)) {
+                slots = withoutRetired(slots, members.get(), isConnected);
+            }
+            SlotPlan plan =
                     of(
                             service,
                             options,
@@ -81,9 +84,27 @@ public record SlotPlan(
                             members.get(),
                             expired,
                             slots,
-                            isConnected));
+                            isConnected);
+            if (service.dynamic() && renderer.omitsDynamicCookie(service)) {
+                plan.ins.replaceAll(change -> change.withDynamicCookie(service.key()));
+            }
+            plans.add(plan);
         }
         return plans;
+    }
+
+    /** Omits the slots that have finished draining, so that they keep their address. */
+    private static List<Slot> withoutRetired(
+            List<Slot> slots, List<DesiredServer> members, Predicate<Slot> isConnected) {
+        Set<Endpoint> wanted =
+                members.stream().map(DesiredServer::endpoint).collect(Collectors.toSet());
+        return slots.stream()
+                .filter(slot ->
+                        slot.isInService()
+                                || slot.isUnused()
+                                || wanted.contains(slot.endpoint())
+                                || isConnected.test(slot))
+                .toList();
     }
 
     boolean isDone() {

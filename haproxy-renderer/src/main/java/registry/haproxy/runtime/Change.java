@@ -114,6 +114,19 @@ public record Change(String what, List<Command> commands) {
                 "add %s %s %s".formatted(server, wanted.endpoint(), wanted.name()), commands);
     }
 
+    /** Returns this change with a command that gives the server it adds, if any, its cookie. */
+    public Change withDynamicCookie(String backend) {
+        List<Command> extended = new ArrayList<>();
+        for (Command command : commands) {
+            extended.add(command);
+            if (command.text().startsWith("add server ")) {
+                // This computes the cookies of all servers in the backend.
+                extended.add(new Command("enable dynamic-cookie backend " + backend, NOTHING));
+            }
+        }
+        return new Change(what, extended);
+    }
+
     /** Lets a server receive traffic before its first check has passed. */
     public static Change markUp(String backend, Slot slot) {
         String server = server(backend, slot);

@@ -1,9 +1,9 @@
 package registry.haproxy.runtime;
 
-import java.net.ConnectException;
-import java.nio.file.Files;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.SocketTimeoutException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;

@@ -27,6 +27,7 @@ class IneffectiveSettingsTest {
                     balance leastconn
                 listen w
                     bind :80
+                    option mysql-check
                     @servers w
                 """);
     }
@@ -75,6 +76,7 @@ class IneffectiveSettingsTest {
                     haproxy: {template: t, max_connections: 10}, services: {w: {}}               | haproxy.max_connections
                     haproxy: {template: t, timeout: {client: 1s}}, services: {w: {}}             | haproxy.timeout
                     haproxy: {template: t}, services: {w: {balance: random}}                     | services.w.balance
+                    haproxy: {template: t}, services: {w: {check: {path: /health}}}              | services.w.check.path
                     haproxy: {template: t}, services: {w: {mode: http}}                          | services.w.mode
                     haproxy: {template: t}, services: {w: {split: [{tags: a, percent: 1}]}}      | services.w.split
                     haproxy: {template: t}, services: {w: {tls: {certificate: c}}}               | services.w.tls

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Path;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.haproxy.config.BackendSection;
 import registry.haproxy.config.InputReader;
 import registry.haproxy.engine.CheckPolicy.Admission;
 

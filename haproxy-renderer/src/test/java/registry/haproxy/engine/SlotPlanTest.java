@@ -1,6 +1,5 @@
 package registry.haproxy.engine;
 
-import registry.haproxy.engine.CheckPolicy.Admission;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.net.InetAddress;
@@ -18,6 +17,7 @@ import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.InputReader;
 import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.engine.CheckPolicy.Admission;
 import registry.haproxy.runtime.Change;
 import registry.haproxy.runtime.Slot;
 

@@ -1,7 +1,5 @@
 package registry.server.health;
 
-import registry.api.Node;
-import registry.api.NodeService;
 import java.util.Collection;
 import java.util.List;
 import java.util.Set;
@@ -10,6 +8,8 @@ import java.util.function.Predicate;
 import registry.api.ApiException;
 import registry.api.HealthChange;
 import registry.api.HealthCheck;
+import registry.api.Node;
+import registry.api.NodeService;
 import registry.api.ServiceEntry;
 import registry.api.compat.GoBool;
 import registry.server.catalog.CatalogEndpoint;

@@ -1,11 +1,10 @@
-package registry.haproxy.engine;
+package registry.haproxy.config;
 
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import registry.haproxy.config.ConfigTemplate;
 
 /**
  * The directives that apply to a {@code backend} or {@code listen} section, without comments and
@@ -14,7 +13,7 @@ import registry.haproxy.config.ConfigTemplate;
  * @param inherited the lines of its {@code defaults} section
  * @param own the lines of the section itself
  */
-record BackendSection(List<String> inherited, List<String> own) {
+public record BackendSection(List<String> inherited, List<String> own) {
     private static final Pattern COMMENT = Pattern.compile("(^|\\s)#.*");
     private static final Pattern SPACES = Pattern.compile("\\s+");
     private static final Pattern CHECK =
@@ -22,7 +21,7 @@ record BackendSection(List<String> inherited, List<String> own) {
                     "(option (httpchk|smtpchk|ssl-hello-chk|(?!log-)\\S+-check)|(http|tcp)-check)( .*)?");
 
     /** Parses a value of {@link ConfigTemplate#settings}. */
-    static BackendSection of(String settings) {
+    public static BackendSection of(String settings) {
         List<String> lines = settings.lines().map(BackendSection::normalize).toList();
         int start = 0;
         while (start < lines.size()
@@ -42,38 +41,38 @@ record BackendSection(List<String> inherited, List<String> own) {
     }
 
     /** Returns the lines that start with the given words, inherited lines first. */
-    Stream<String> lines(String words) {
+    public Stream<String> lines(String words) {
         return Stream.concat(inherited.stream(), own.stream())
                 .filter(line -> startsWith(line, words));
     }
 
     /** Returns the line that takes effect among those that start with the given words. */
-    Optional<String> last(String words) {
+    public Optional<String> last(String words) {
         return lines(words).reduce((_, later) -> later);
     }
 
-    boolean has(String words) {
+    public boolean has(String words) {
         return lines(words).findAny().isPresent();
     }
 
-    boolean isHttp() {
+    public boolean isHttp() {
         return last("mode").orElse("").equals("mode http");
     }
 
     /** Returns the options of all {@code default-server} lines, each preceded by a space. */
-    String defaultServerOptions() {
+    public String defaultServerOptions() {
         return lines("default-server")
                 .map(line -> line.substring("default-server".length()))
                 .collect(Collectors.joining());
     }
 
     /** Returns whether the section itself configures a check that does more than connect. */
-    boolean definesCheck() {
+    public boolean definesCheck() {
         return own.stream().anyMatch(CHECK.asMatchPredicate());
     }
 
     /** Returns the lines of the effective check; empty if the check only connects. */
-    List<String> checkLines() {
+    public List<String> checkLines() {
         return (definesCheck() ? own : inherited)
                 .stream().filter(CHECK.asMatchPredicate()).toList();
     }

@@ -1,0 +1,83 @@
+package registry.haproxy;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+/** A server that is changed or added at run time behaves like one from the configuration file. */
+final class ServerReuseTest extends CompanionSite {
+    private static String request(Socket client, String headers) throws IOException {
+        client.getOutputStream()
+                .write(("GET / HTTP/1.1\r\nHost: x\r\n" + headers + "\r\n").getBytes(US_ASCII));
+        var response = new StringBuilder();
+        while (!response.toString().matches("(?s).*\r\n\r\n...")) {
+            int next = client.getInputStream().read();
+            assertThat(next).as("response so far: %s", response).isNotNegative();
+            response.append((char) next);
+        }
+        return response.toString();
+    }
+
+    @Test
+    void privateConnectionDoesNotReachInstanceThatUsedSlotBefore() throws Exception {
+        try (var old = new BackendServer("old");
+                var second = new BackendServer("two");
+                var third = new BackendServer("new")) {
+            registry.put("web", "w", "", old.port());
+            start(
+                    web(
+                            "slots: 2\nbackend: [http-reuse never]\nfrontend: [timeout http-keep-alive 1m]"));
+            awaitUp(old);
+            try (var client = new Socket(InetAddress.getLoopbackAddress(), frontend)) {
+                assertThat(request(client, "")).endsWith("old");
+
+                registry.put("web", "w", "", second.port());
+                awaitUp(second);
+                registry.put("web", "w", "", third.port());
+                awaitUp(third);
+
+                assertThat(request(client, "")).endsWith("new");
+            }
+            assertThat(file()).contains("server srv2 ").doesNotContain("server srv3 ");
+        }
+    }
+
+    @Test
+    void dynamicServerSetsCookieThatKeepsItsClients() throws Exception {
+        try (var one = new BackendServer("one");
+                var two = new BackendServer("two")) {
+            start(
+                    web(
+                            "servers: dynamic\nbackend: [cookie SRV insert indirect nocache dynamic, dynamic-cookie-key k]"));
+            await().atMost(30, SECONDS).until(() -> loaded() > 0);
+            registry.put("web", "w1", "", one.port());
+            awaitUp(one);
+            try (var client = new Socket(InetAddress.getLoopbackAddress(), frontend)) {
+                String response = request(client, "");
+                assertThat(response).containsPattern("SRV=\\w+");
+                String cookie = response.replaceFirst("(?s).*(SRV=\\w+).*", "Cookie: $1\r\n");
+
+                registry.put("web", "w2", "", two.port());
+                await().atMost(30, SECONDS).until(() -> request(client, "").endsWith("two"));
+
+                for (int count = 0; count < 4; count++) {
+                    assertThat(request(client, cookie)).endsWith("one");
+                }
+            }
+        }
+    }
+
+    private void awaitUp(BackendServer only) {
+        await().atMost(30, SECONDS)
+                .until(() ->
+                        serving("web").equals(Set.of(only.port()))
+                                && answer(frontend, "x", "/").startsWith("HTTP/1.1 200"));
+    }
+}
