@@ -30,6 +30,8 @@ public final class ApiException extends RuntimeException {
         TIMEOUT(500),
         /** A write may have been applied, or not. */
         UNKNOWN(500),
+        /** An earlier attempt of a write was applied, but its result was not kept. */
+        RESULT_LOST(500),
         INTERNAL(500);
 
         private final int httpStatus;
@@ -40,6 +42,17 @@ public final class ApiException extends RuntimeException {
 
         public int httpStatus() {
             return httpStatus;
+        }
+
+        /**
+         * Returns whether this error tells the caller that the request was examined and had no
+         * effect.
+         */
+        public boolean isRejection() {
+            return switch (this) {
+                case BAD_REQUEST, ACL_DISABLED, FORBIDDEN, NOT_FOUND, TOO_LARGE, REFUSED -> true;
+                default -> false;
+            };
         }
     }
 

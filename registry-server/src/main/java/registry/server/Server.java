@@ -14,13 +14,13 @@ import registry.api.CatalogDeregistration;
 import registry.api.HealthCheck;
 import registry.api.os.HeapUse;
 import registry.server.acl.Authorizer;
+import registry.server.acl.DefaultPolicy;
 import registry.server.acl.TokenResolver;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.catalog.CatalogOp;
 import registry.server.catalog.RegistrationRules;
 import registry.server.config.ServerConfig;
-import registry.server.dedup.CurrentWrite;
-import registry.server.dedup.DedupTable;
+import registry.server.dedup.RetryFence;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
 import registry.server.health.HealthEndpoint;
@@ -80,6 +80,9 @@ public final class Server implements ServerClient, AutoCloseable {
                             ServerRequest.STATUS_PEERS,
                             (server, _) -> ReadPlan.now((_, _) -> server.peers())));
 
+    /** The HTTP status of a transaction that was rolled back. */
+    private static final int CONFLICT = 409;
+
     private final StateStore store;
     private final Consensus consensus;
     private final BlockingReads blockingReads;
@@ -90,6 +93,9 @@ public final class Server implements ServerClient, AutoCloseable {
 
     /** Proposes the commands of the leader's duties, of restores and of ACL replication. */
     private final Proposer proposer;
+
+    private final RetryFence retryFence;
+    private final boolean allowsAnonymous;
 
     private final SessionTimers sessionTimers;
 
@@ -139,6 +145,9 @@ public final class Server implements ServerClient, AutoCloseable {
         requestProposer = FieldLimits.enforcedOn(new RepeatedTagsLimit(proposer, store));
         handlers = new Handlers(new RequestLimits(config.limits()));
         sessionTimers = new SessionTimers(store, fsm::time);
+        retryFence = new RetryFence(store::current, log::propose);
+        allowsAnonymous =
+                !config.acl().enabled() || config.acl().defaultPolicy() != DefaultPolicy.DENY;
         var rules = new RegistrationRules(config.datacenter(), config.typeOf());
         handlers.add(CatalogEndpoint.ROUTES, new CatalogEndpoint(requestProposer, rules));
         handlers.add(
@@ -297,21 +306,23 @@ public final class Server implements ServerClient, AutoCloseable {
     }
 
     private Answer write(ServerRequest request) throws InterruptedException {
+        State state = store.current();
+        boolean mayUseLog = false;
+        Answer answer;
         try {
-            State state = store.current();
             Authorizer caller = access.resolve(state, request.token());
-            return CurrentToken.as(request.token(), () -> handlers.write(state, caller, request));
+            mayUseLog = allowsAnonymous || !caller.accessor().equals(Authorizer.ANONYMOUS);
+            answer = CurrentToken.as(request.token(), () -> handlers.write(state, caller, request));
         } catch (ApiException e) {
-            throw switch (e.kind()) {
-                // The caller sends it again, and gets the first result.
-                case NO_LEADER, OVERLOADED, UNKNOWN -> e;
-                // What the first time has made may be why the second is refused.
-                default ->
-                        DedupTable.isApplied(store.current(), CurrentWrite.id())
-                                ? DedupTable.answerLost()
-                                : e;
-            };
+            if (e.kind().isRejection()) {
+                retryFence.confirm(e, mayUseLog);
+            }
+            throw e;
         }
+        if (answer.status() == CONFLICT) {
+            retryFence.confirm(ApiException.refused("the transaction was rolled back"), mayUseLog);
+        }
+        return answer;
     }
 
     @Override

@@ -397,7 +397,7 @@ final class CatalogSync implements AutoCloseable {
             }
         } catch (ApiException e) {
             switch (e.kind()) {
-                case OVERLOADED, NO_LEADER, TIMEOUT, UNKNOWN, INTERNAL -> throw e;
+                case OVERLOADED, NO_LEADER, TIMEOUT, UNKNOWN, RESULT_LOST, INTERNAL -> throw e;
                 default -> refused(group, e);
             }
         } catch (RuntimeException e) {

@@ -1,5 +1,6 @@
 package registry.server.dedup;
 
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import registry.server.state.Op;
 
@@ -27,6 +28,13 @@ public final class CurrentWrite {
     /** The write that is worked on; null outside of {@link #as}. */
     public static @Nullable RequestId id() {
         return NOW.isBound() ? NOW.get().id : null;
+    }
+
+    /** Returns the current write's ID if it is a retry that has not proposed any command. */
+    public static Optional<RequestId> unloggedRetry() {
+        return NOW.isBound() && NOW.get().id.isRetry() && NOW.get().parts == 0
+                ? Optional.of(NOW.get().id)
+                : Optional.empty();
     }
 
     /** The command to propose in the place of {@code op}. */

@@ -2,111 +2,172 @@ package registry.server.dedup;
 
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
+import java.util.Optional;
 import registry.api.ApiException;
 import registry.server.state.State;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * The results of writes that clients may send again. Its size is bounded: a client says which
- * results it still waits for, at most {@link #WINDOW} at a time, and clients without a write for a
- * day are removed.
+ * The outcomes of writes that clients may retry. The first attempt that reaches the log decides the
+ * outcome, and every later attempt gets that outcome without being applied.
+ *
+ * <p>The table is bounded:
+ *
+ * <ul>
+ *   <li>A client waits for at most {@link #WINDOW} writes. Older results are removed.
+ *   <li>Beyond {@link #MAX_CLIENT_BYTES} for one client, new results keep only their outcome.
+ *   <li>Clients are removed after a day without a write, and in the order of their last write if
+ *       there are too many clients or bytes.
+ * </ul>
  */
 public final class DedupTable {
     /** How far a client's numbers may run ahead of the oldest that it waits for. */
     public static final int WINDOW = 1024;
 
-    /** By client. No user's snapshot holds them. */
+    /** The results by client. Snapshots that users save do not contain this table. */
     public static final TableDef<ClientAnswers> CLIENTS =
             TableDef.of("once-clients", ClientAnswers.class, ClientAnswers::id, List.of());
 
-    private static final int MAX_CLIENTS = 4096;
+    static final int MAX_CLIENTS = 4096;
+    static final int MAX_CLIENT_BYTES = 512 << 10;
 
-    /** Far longer than any write is on its way, frozen processes included. */
-    private static final long FORGOTTEN_MILLIS = 24 * 60 * 60 * 1000L;
+    /**
+     * A write that leaves its client below this size does not check the size of the table, which
+     * keeps ordinary writes cheap.
+     */
+    static final int SMALL_CLIENT_BYTES = 4 << 10;
+
+    /** The maximum size of all clients above {@link #SMALL_CLIENT_BYTES} together. */
+    static final int MAX_LARGE_CLIENTS_BYTES = 8 << 20;
+
+    /** Far longer than any write is in flight, even in a frozen process. */
+    private static final long CLIENT_TTL_MILLIS = 24 * 60 * 60 * 1000L;
+
+    private static final Comparator<ClientAnswers> LEAST_RECENT_FIRST =
+            Comparator.comparingLong(ClientAnswers::time).thenComparing(ClientAnswers::id);
 
     private DedupTable() {}
 
+    /** Returns the command's result. A rejection is returned, not thrown, because it is stored. */
     static Object apply(Tx tx, DedupOp once) {
         RequestId id = once.id();
-        if (id.number() - id.oldest() >= WINDOW) {
+        if (id.oldest() < 0 || id.number() < id.oldest() || id.number() - id.oldest() >= WINDOW) {
             throw ApiException.refused("this client waits for more than %d writes", WINDOW);
         }
-        ClientAnswers clientAnswers = tx.get(CLIENTS, id.client());
-        if (clientAnswers == null) {
-            makeRoom(tx);
-            clientAnswers = new ClientAnswers(id.client(), id.oldest(), tx.time(), List.of());
-        }
-        if (id.number() < clientAnswers.oldest()) {
+        ClientAnswers known = tx.get(CLIENTS, id.client());
+        ClientAnswers client =
+                known == null
+                        ? new ClientAnswers(id.client(), id.oldest(), tx.time(), 0, List.of())
+                        : known;
+        if (id.number() < client.oldest()) {
             throw ApiException.refused("this write was answered before, it came too late");
         }
-        for (ClientAnswers.Done done : clientAnswers.done()) {
+        for (ClientAnswers.Done done : client.done()) {
             if (done.number() == id.number() && done.part() == once.part()) {
-                return again(done);
+                return done.result().replay();
             }
         }
-        Object result = once.op().apply(tx);
-        tx.put(CLIENTS, with(clientAnswers, once, result, tx.time()));
+        Object result;
+        try {
+            result = once.op().apply(tx);
+        } catch (ApiException rejection) {
+            tx.undo();
+            result = rejection;
+        }
+        if (known == null) {
+            makeRoomForClient(tx);
+        }
+        ClientAnswers updated = with(client, once, StoredResult.of(result), tx.time());
+        if (updated.bytes() > SMALL_CLIENT_BYTES) {
+            makeRoomForBytes(tx, updated);
+        }
+        tx.put(CLIENTS, updated);
         return result;
     }
 
-    private static Object again(ClientAnswers.Done done) {
-        Object value = done.result().value();
-        if (value == null) {
-            throw answerLost();
-        }
-        return value;
-    }
-
-    /** The error for a repeated write whose first result can't be sent again. */
-    public static ApiException answerLost() {
-        return new ApiException(
-                ApiException.Kind.INTERNAL, "the write was applied, but its answer is lost");
-    }
-
-    /** Whether a command of this write, null for none, has been applied and is still waited for. */
-    public static boolean isApplied(State state, @Nullable RequestId id) {
-        if (id == null) {
-            return false;
-        }
-        ClientAnswers clientAnswers = state.table(CLIENTS).get(id.client());
-        return clientAnswers != null
-                && clientAnswers.done().stream().anyMatch(done -> done.number() == id.number());
+    /** Returns the error that reports the stored outcome of a write, if it has one. */
+    public static Optional<ApiException> outcome(State state, RequestId id) {
+        ClientAnswers client = state.table(CLIENTS).get(id.client());
+        return client == null
+                ? Optional.empty()
+                : client.done().reversed().stream()
+                        .filter(done -> done.number() == id.number())
+                        .findFirst()
+                        .map(done -> done.result().error());
     }
 
     private static ClientAnswers with(
-            ClientAnswers clientAnswers, DedupOp once, Object result, long time) {
-        long oldest = Math.max(clientAnswers.oldest(), once.id().oldest());
-        var done = new ArrayList<ClientAnswers.Done>(clientAnswers.done().size() + 1);
-        for (ClientAnswers.Done kept : clientAnswers.done()) {
+            ClientAnswers client, DedupOp once, StoredResult result, long time) {
+        long oldest = Math.max(client.oldest(), once.id().oldest());
+        var done = new ArrayList<ClientAnswers.Done>(client.done().size() + 1);
+        int bytes = 0;
+        for (ClientAnswers.Done kept : client.done()) {
             if (kept.number() >= oldest) {
                 done.add(kept);
+                bytes += kept.result().bytes();
             }
         }
-        done.add(
-                new ClientAnswers.Done(
-                        once.id().number(), once.part(), ClientAnswers.Result.of(result)));
-        return new ClientAnswers(clientAnswers.id(), oldest, time, done);
+        StoredResult stored =
+                bytes + result.bytes() > MAX_CLIENT_BYTES ? result.outcomeOnly() : result;
+        done.add(new ClientAnswers.Done(once.id().number(), once.part(), stored));
+        return new ClientAnswers(client.id(), oldest, time, bytes + stored.bytes(), done);
     }
 
-    private static void makeRoom(Tx tx) {
-        Collection<ClientAnswers> clients = tx.table(CLIENTS).rows().values();
-        List<ClientAnswers> gone =
-                clients.stream()
-                        .filter(clientAnswers ->
-                                clientAnswers.time() + FORGOTTEN_MILLIS < tx.time())
-                        .toList();
-        gone.forEach(clientAnswers -> tx.delete(CLIENTS, clientAnswers.id()));
-        if (clients.size() - gone.size() >= MAX_CLIENTS) {
-            clients.stream()
-                    .filter(clientAnswers -> !gone.contains(clientAnswers))
-                    .min(
-                            Comparator.comparingLong(ClientAnswers::time)
-                                    .thenComparing(ClientAnswers::id))
-                    .ifPresent(clientAnswers -> tx.delete(CLIENTS, clientAnswers.id()));
+    private static void makeRoomForClient(Tx tx) {
+        tx.table(CLIENTS).rows().values().stream()
+                .filter(client -> client.time() + CLIENT_TTL_MILLIS < tx.time())
+                .toList()
+                .forEach(client -> tx.delete(CLIENTS, client.id()));
+        Collection<ClientAnswers> remaining = tx.table(CLIENTS).rows().values();
+        if (remaining.size() >= MAX_CLIENTS) {
+            tx.delete(CLIENTS, Collections.min(remaining, LEAST_RECENT_FIRST).id());
         }
+    }
+
+    /**
+     * Shrinks the least recently active of the other large clients until the updated one fits. They
+     * first lose the values of their results, and are removed only if that is not enough.
+     */
+    private static void makeRoomForBytes(Tx tx, ClientAnswers updated) {
+        List<ClientAnswers> large =
+                tx.table(CLIENTS).rows().values().stream()
+                        .filter(client ->
+                                client.bytes() > SMALL_CLIENT_BYTES
+                                        && !client.id().equals(updated.id()))
+                        .sorted(LEAST_RECENT_FIRST)
+                        .toList();
+        long excess =
+                updated.bytes()
+                        + large.stream().mapToLong(ClientAnswers::bytes).sum()
+                        - MAX_LARGE_CLIENTS_BYTES;
+        for (int i = 0; i < large.size() && excess > 0; i++) {
+            ClientAnswers client = large.get(i);
+            ClientAnswers shrunk = outcomesOnly(client);
+            if (shrunk.bytes() > SMALL_CLIENT_BYTES) {
+                tx.delete(CLIENTS, client.id());
+            } else {
+                tx.put(CLIENTS, shrunk);
+            }
+            excess -= client.bytes();
+        }
+    }
+
+    private static ClientAnswers outcomesOnly(ClientAnswers client) {
+        List<ClientAnswers.Done> done =
+                client.done().stream()
+                        .map(each ->
+                                new ClientAnswers.Done(
+                                        each.number(), each.part(), each.result().outcomeOnly()))
+                        .toList();
+        return new ClientAnswers(
+                client.id(),
+                client.oldest(),
+                client.time(),
+                done.size() * StoredResult.OVERHEAD_BYTES,
+                done);
     }
 }

@@ -117,9 +117,7 @@ public final class Fsm implements StateMachine {
                         TABLES,
                         Cascade::follow);
         Object result = result(tx, command);
-        if (result instanceof ApiException) {
-            tx.undo();
-        }
+
         store.commit(tx);
         if (leadership != null) {
             lastApplied = new Applied(tx.index(), time());
@@ -154,8 +152,10 @@ public final class Fsm implements StateMachine {
             tx.settle();
             return result;
         } catch (ApiException refusal) {
+            tx.undo();
             return refusal;
         } catch (RuntimeException e) {
+            tx.undo();
             // A bug, but the same one on every server: the state stays unchanged everywhere.
             log.error("command failed: index={}", tx.index(), e);
             return new ApiException(ApiException.Kind.INTERNAL, e.toString(), e);

@@ -48,8 +48,9 @@ public final class Attempts {
         this.end = now + work.toNanos() + work.toNanos() / 16 + GRACE_NANOS;
     }
 
+    /** Returns the ID for the next attempt, or null if the request has none. */
     @Nullable RequestId id() {
-        return id;
+        return id == null || unknown == null ? id : id.asRetry();
     }
 
     /** How long the next server may wait for a leader itself. */
@@ -65,10 +66,11 @@ public final class Attempts {
     }
 
     /**
-     * Judges a failed attempt.
+     * Decides what follows a failed attempt. After an attempt with an unknown outcome, only an
+     * error that states the write's outcome replaces the unknown one.
      *
-     * @param sent when it began
-     * @return what the caller is told; null when it is to be sent again
+     * @param sent when the attempt began
+     * @return the error to report, or null if the request is to be retried
      */
     @Nullable ApiException failed(ApiException why, long sent, long now) {
         boolean wasHeld =
@@ -83,16 +85,18 @@ public final class Attempts {
                 until = now + Math.max(holdNanos, MIN_AGAIN_NANOS);
             }
             unknown = why;
-        } else if (why.kind() == Kind.UNREACHABLE) {
-            return given(why);
+        } else if (why.kind().isRejection() || why.kind() == Kind.RESULT_LOST) {
+            return why;
         } else if (why.kind() != Kind.NO_LEADER
                 && (unknown == null || why.kind() != Kind.OVERLOADED)) {
-            return why;
+            return given(why);
         }
         return now - until < 0 ? null : given(why);
     }
 
-    /** What the caller is told when nobody tries any more: a doubt outlives later refusals. */
+    /**
+     * Returns the error to report after the last attempt: the unknown outcome, if there was one.
+     */
     ApiException given(ApiException last) {
         return unknown == null ? last : unknown;
     }

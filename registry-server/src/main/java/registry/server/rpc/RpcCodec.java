@@ -33,6 +33,7 @@ final class RpcCodec {
     private static final byte NUMBERED = 2;
     private static final byte WRITES = 4;
     private static final byte STREAMED = 8;
+    private static final byte RETRY = 16;
     private static final int ASK_HEAD = 1 + 1 + Integer.BYTES + 3 * Long.BYTES;
 
     private static final byte KNOWN_LEADER = 1;
@@ -72,6 +73,7 @@ final class RpcCodec {
             int flags =
                     (forwarded ? FORWARDED : 0)
                             | (write == null ? 0 : NUMBERED)
+                            | (write != null && write.isRetry() ? RETRY : 0)
                             | (request.isWrite() ? WRITES : 0)
                             | (request.streamed() ? STREAMED : 0);
             var texts = new ArrayList<String>();
@@ -121,7 +123,11 @@ final class RpcCodec {
                         RequestId write =
                                 (flags & NUMBERED) == 0
                                         ? null
-                                        : new RequestId(Bytes.text(in), in.getLong(), in.getLong());
+                                        : new RequestId(
+                                                Bytes.text(in),
+                                                in.getLong(),
+                                                in.getLong(),
+                                                (flags & RETRY) != 0);
                         return new Ask(
                                 (flags & FORWARDED) != 0,
                                 patience,

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import registry.api.ApiException;
+import registry.api.TxnResult;
 import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
@@ -112,19 +113,70 @@ class DedupTest {
     }
 
     @Test
-    void aRefusalIsNoAnswer() {
-        assertThatThrownBy(() -> apply(id(1, 1), 0, new Add(""))).hasMessage("nothing to add");
-        assertThat(apply(id(1, 1), 0, new Add("a"))).isEqualTo("0");
+    void retryOfRejectedWriteIsRejectedAgain() {
+        assertThat(apply(id(1, 1), 0, new Add(""))).isInstanceOf(ApiException.class);
+        assertThatThrownBy(() -> apply(id(1, 1), 0, new Add("a"))).hasMessage("nothing to add");
+        assertThat(applied()).isZero();
+    }
+
+    @Test
+    void extremeNumbersDoNotBypassTheWindow() {
+        assertThatThrownBy(() -> apply(id(5_000, Long.MIN_VALUE), 0, new Add("a")))
+                .hasMessageContaining("waits for more than");
+        assertThatThrownBy(() -> apply(id(Long.MIN_VALUE, 1), 0, new Add("a")))
+                .hasMessageContaining("waits for more than");
+    }
+
+    @Test
+    void oversizedResultKeepsOnlyItsOutcome() {
+        String large = "x".repeat(StoredResult.MAX_VALUE_CHARS + 1);
+        Op rolledBack = _ -> TxnResult.failed(List.of(new TxnResult.Failure(3, large)));
+        Op rejected =
+                _ -> {
+                    throw ApiException.notFound(large);
+                };
+        apply(id(1, 1), 0, _ -> large);
+        apply(id(2, 1), 0, rolledBack);
+        apply(id(3, 1), 0, rejected);
+
+        assertThat(client("c1").bytes()).isEqualTo(3 * StoredResult.OVERHEAD_BYTES);
+        assertThatThrownBy(() -> apply(id(1, 1), 0, new Add("a")))
+                .hasMessageContaining("was applied");
+        assertThat(((TxnResult) apply(id(2, 1), 0, new Add("a"))).errors()).hasSize(1);
+        assertThatThrownBy(() -> apply(id(3, 1), 0, new Add("a")))
+                .isInstanceOfSatisfying(
+                        ApiException.class,
+                        e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.NOT_FOUND));
+    }
+
+    @Test
+    void storedResultsAreBoundedInBytes() {
+        String value = "x".repeat(StoredResult.MAX_VALUE_CHARS);
+        for (int client = 0; client < 100; client++) {
+            for (int number = 1; number <= 20; number++) {
+                time++;
+                apply(new RequestId("c" + client, number, 1), 0, _ -> value);
+            }
+        }
+        long total =
+                state.table(DedupTable.CLIENTS).rows().values().stream()
+                        .mapToLong(ClientAnswers::bytes)
+                        .sum();
+        assertThat(total)
+                .isLessThan(
+                        DedupTable.MAX_LARGE_CLIENTS_BYTES + 100L * DedupTable.SMALL_CLIENT_BYTES);
+        assertThatThrownBy(() -> apply(new RequestId("c0", 1, 1), 0, new Add("a")))
+                .as("the outcome is still known")
+                .hasMessageContaining("was applied");
     }
 
     @Test
     void aResultThatIsNotKeptIsNotMadeUp() {
         apply(id(1, 1), 0, new Odd());
         assertThatThrownBy(() -> apply(id(1, 1), 0, new Odd())).hasMessageContaining("is lost");
-        assertThat(DedupTable.isApplied(state, id(1, 1))).isTrue();
-        assertThat(DedupTable.isApplied(state, id(2, 1))).isFalse();
-        assertThat(DedupTable.isApplied(state, new RequestId("c2", 1, 1))).isFalse();
-        assertThat(DedupTable.isApplied(state, null)).isFalse();
+        assertThat(DedupTable.outcome(state, id(1, 1))).isPresent();
+        assertThat(DedupTable.outcome(state, id(2, 1))).isEmpty();
+        assertThat(DedupTable.outcome(state, new RequestId("c2", 1, 1))).isEmpty();
     }
 
     @Test

@@ -36,6 +36,15 @@ class AttemptsTest {
         return end == null ? null : end.kind();
     }
 
+    @Test
+    void attemptAfterUnknownOutcomeIsMarkedAsRetry() {
+        Attempts write = write(true, HOLD_MILLIS);
+        told(write, Kind.NO_LEADER, 10);
+        assertThat(write.id().isRetry()).isFalse();
+        told(write, Kind.UNKNOWN, 20);
+        assertThat(write.id().isRetry()).isTrue();
+    }
+
     /** Each failure comes 10 ms after the last one; the caller hears of the last only. */
     @ParameterizedTest
     @CsvSource({
@@ -48,6 +57,9 @@ class AttemptsTest {
         "true,  UNKNOWN OVERLOADED,         ",
         "true,  UNKNOWN NO_LEADER,          ",
         "true,  UNKNOWN REFUSED,    REFUSED",
+        "true,  UNKNOWN TIMEOUT,    UNKNOWN",
+        "true,  UNKNOWN INTERNAL,   UNKNOWN",
+        "true,  UNKNOWN RESULT_LOST, RESULT_LOST",
         "false, NO_LEADER UNKNOWN,  UNKNOWN",
     })
     void aFailureIsToldOrTheWriteIsSentAgain(boolean numbered, String failures, Kind expected) {

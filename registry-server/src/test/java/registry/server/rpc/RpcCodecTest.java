@@ -29,7 +29,7 @@ class RpcCodecTest {
     void whatIsReadIsWhatWasWritten() throws RpcCodec.Malformed {
         var read = new RpcCodec.Ask(true, 5, 6, null, READ);
         assertThat(RpcCodec.Ask.of(read.bytes())).isEqualTo(read);
-        var id = new RequestId("client", 7, 3);
+        var id = new RequestId("client", 7, 3).asRetry();
         var write = new RpcCodec.Ask(false, 5, 6, id, READ.with("value".getBytes(UTF_8)));
         assertThat(RpcCodec.Ask.of(write.bytes())).usingRecursiveComparison().isEqualTo(write);
     }

@@ -1,0 +1,29 @@
+package registry.server.dedup;
+
+import registry.api.ApiException;
+import registry.server.state.Op;
+import registry.server.state.Tx;
+
+/**
+ * Records in the log that a retried write was rejected before it reached the log. An earlier
+ * attempt that arrives later then gets the same rejection instead of being applied.
+ */
+public record RejectOp(ApiException.Kind kind, String text) implements Op {
+    private static final int MAX_TEXT_CHARS = 1_024;
+
+    public static RejectOp of(ApiException rejection) {
+        String text = rejection.text();
+        return new RejectOp(
+                rejection.kind(), text.substring(0, Math.min(text.length(), MAX_TEXT_CHARS)));
+    }
+
+    /** Returns whether an error is the one that this command raises. */
+    public boolean raised(ApiException error) {
+        return error.kind() == kind && error.text().equals(text);
+    }
+
+    @Override
+    public Object apply(Tx tx) {
+        throw new ApiException(kind, text);
+    }
+}

@@ -1,0 +1,199 @@
+package registry.server.dedup;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.api.ApiException;
+import registry.api.KvWrite;
+import registry.api.json.Json;
+import registry.server.TestServer;
+import registry.server.acl.DefaultPolicy;
+import registry.server.config.AclConfig;
+import registry.server.rpc.Answer;
+import registry.server.rpc.CurrentToken;
+import registry.server.rpc.ServerRequest;
+
+/** Sends a write to a server twice with the same request ID, in both orders of arrival. */
+class RetriedWritesTest {
+    private static final RequestId FIRST = new RequestId("client", 1, 1);
+    private static final RequestId RETRY = FIRST.asRetry();
+
+    @TempDir private Path dataDir;
+    @AutoClose private TestServer test;
+
+    @BeforeEach
+    void start() {
+        test =
+                new TestServer(
+                        dataDir, new AclConfig(true, DefaultPolicy.DENY, "root", true, false));
+        await().ignoreExceptions()
+                .until(() ->
+                        asRoot(() ->
+                                test.register("{\"Node\": \"db\", \"Address\": \"10.0.0.5\"}")));
+    }
+
+    private static <T> T asRoot(Supplier<T> call) {
+        return CurrentToken.as("root", call::get);
+    }
+
+    /** Returns the status and the body or error text. */
+    private String send(RequestId id, String token, ServerRequest request)
+            throws InterruptedException {
+        try {
+            Answer answer = CurrentWrite.as(id, () -> test.server.read(request.withToken(token)));
+            return answer.status() + " " + new String(answer.body(), UTF_8);
+        } catch (ApiException e) {
+            return e.kind() + " " + e.text();
+        }
+    }
+
+    private static ServerRequest txn(String operations) {
+        return ServerRequest.write(
+                ServerRequest.TXN_APPLY, ("{\"Ops\": [" + operations + "]}").getBytes(UTF_8));
+    }
+
+    private static String set(String key) {
+        return "{\"KV\": {\"Verb\": \"set\", \"Key\": \"%s\", \"Value\": \"eA==\"}}".formatted(key);
+    }
+
+    private boolean exists(String key) throws InterruptedException {
+        return test.server
+                        .read(ServerRequest.now("GET /v1/kv/", key, Map.of()).withToken("root"))
+                        .status()
+                == 200;
+    }
+
+    /** Creates a token that may write all keys, but only after {@link #grantKeys}. */
+    private String createToken() {
+        return asRoot(() -> test.write("PUT /v1/acl/token", "", Map.of())).toString();
+    }
+
+    private void grantKeys(String token) {
+        asRoot(() ->
+                test.write(
+                        "PUT /v1/acl/policy",
+                        "",
+                        Map.of("Name", "keys", "Rules", "key_prefix \"\" { policy = \"write\" }")));
+        String accessor = Json.tree(token.getBytes(UTF_8)).path("AccessorID").asText();
+        asRoot(() ->
+                test.write(
+                        "PUT /v1/acl/token/",
+                        accessor,
+                        Map.of("Policies", List.of(Map.of("Name", "keys")))));
+    }
+
+    private static String secret(String token) {
+        return Json.tree(token.getBytes(UTF_8)).path("SecretID").asText();
+    }
+
+    @Test
+    void retryOfCommittedTransactionReturnsTheSameResponse() throws Exception {
+        ServerRequest request =
+                txn(
+                        set("a")
+                                + """
+                                , {"KV": {"Verb": "get", "Key": "a"}},
+                                {"Node": {"Verb": "get", "Node": {"Node": "db"}}},
+                                {"Service": {"Verb": "set", "Node": "db", "Service": {"Service": "postgres"}}},
+                                {"Check": {"Verb": "set", "Check": {"Node": "db", "CheckID": "up", "Name": "up"}}}
+                                """);
+        String first = send(FIRST, "root", request);
+        assertThat(first).startsWith("200").contains("postgres");
+        assertThat(send(RETRY, "root", request)).isEqualTo(first);
+    }
+
+    @Test
+    void retryOfRolledBackTransactionIsRolledBack() throws Exception {
+        ServerRequest request =
+                txn("{\"KV\": {\"Verb\": \"get\", \"Key\": \"needed\"}}, " + set("a"));
+        String first = send(FIRST, "root", request);
+        asRoot(() -> test.put("needed", "x"));
+
+        assertThat(first).startsWith("409");
+        assertThat(send(RETRY, "root", request)).isEqualTo(first);
+        assertThat(exists("a")).isFalse();
+    }
+
+    @Test
+    void writeThatTheStateMachineRejectedIsNotAppliedLater() throws Exception {
+        ServerRequest create =
+                ServerRequest.write(
+                        "PUT /v1/session/create",
+                        "{\"Node\": \"later\", \"NodeChecks\": []}".getBytes(UTF_8));
+        String rejection = send(RETRY, "root", create);
+        asRoot(() -> test.register("{\"Node\": \"later\", \"Address\": \"10.0.0.6\"}"));
+
+        assertThat(rejection).contains("Missing node registration");
+        assertThat(send(FIRST, "root", create)).isEqualTo(rejection);
+    }
+
+    @Test
+    void writeThatTheEndpointRejectedIsNotAppliedLater() throws Exception {
+        String token = createToken();
+        ServerRequest put =
+                TestServer.request(new KvWrite(KvWrite.Verb.SET, "a", new byte[1], 0, 0, ""));
+        String rejection = send(RETRY, secret(token), put);
+        grantKeys(token);
+
+        assertThat(rejection).startsWith("FORBIDDEN");
+        assertThat(send(FIRST, secret(token), put)).isEqualTo(rejection);
+        assertThat(exists("a")).isFalse();
+    }
+
+    @Test
+    void transactionThatWasDeniedIsNotAppliedLater() throws Exception {
+        String token = createToken();
+        assertThat(send(RETRY, secret(token), txn(set("a")))).startsWith("409");
+        grantKeys(token);
+
+        assertThat(send(FIRST, secret(token), txn(set("a")))).contains("rolled back");
+        assertThat(exists("a")).isFalse();
+    }
+
+    @Test
+    void deniedRetryOfAppliedWriteReportsThatItWasApplied() throws Exception {
+        assertThat(send(FIRST, "root", txn(set("a")))).startsWith("200");
+        assertThat(send(RETRY, "", txn(set("a")))).startsWith("RESULT_LOST");
+    }
+
+    @Test
+    void anonymousRetryDoesNotAppendToTheLog() throws Exception {
+        assertThat(send(RETRY, "", txn(set("a")))).startsWith("UNKNOWN");
+        assertThat(send(FIRST, "root", txn(set("a"))))
+                .as("no outcome was recorded")
+                .startsWith("200");
+    }
+
+    @Test
+    void retryOfSessionRenewalReturnsTheSession() throws Exception {
+        String id =
+                asRoot(() ->
+                                test.write(
+                                        "PUT /v1/session/create",
+                                        "",
+                                        Map.of(
+                                                "Node",
+                                                "db",
+                                                "NodeChecks",
+                                                List.of(),
+                                                "TTL",
+                                                "60s")))
+                        .path("ID")
+                        .asText();
+        ServerRequest renew =
+                ServerRequest.now("PUT /v1/session/renew/", id, Map.of()).with(new byte[0]);
+        String first = send(FIRST, "root", renew);
+
+        assertThat(first).startsWith("200").contains(id);
+        assertThat(send(RETRY, "root", renew)).isEqualTo(first);
+    }
+}
