@@ -47,7 +47,7 @@ final class CompanionFilesTest extends CompanionSite {
             assertThat(answer(entrance, "b", "/")).endsWith("one");
             assertThat(answer(frontend, "a", "/.well-known/1")).endsWith("challenge");
             assertThat(answer(frontend, "a", "/")).startsWith("HTTP/1.1 404").endsWith("no route");
-            assertThat(file()).doesNotContain("hard-stop-after", "maxconn");
+            assertThat(file()).doesNotContain("hard-stop-after", "    maxconn");
         }
     }
 

@@ -14,6 +14,8 @@ import java.util.stream.Stream;
  * @param own the lines of the section itself
  */
 public record BackendSection(List<String> inherited, List<String> own) {
+    public static final BackendSection EMPTY = new BackendSection(List.of(), List.of());
+
     private static final Pattern COMMENT = Pattern.compile("(^|\\s)#.*");
     private static final Pattern SPACES = Pattern.compile("\\s+");
     private static final Pattern CHECK =

@@ -1,5 +1,6 @@
 package registry.haproxy.config;
 
+import java.util.function.UnaryOperator;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -28,6 +29,9 @@ public record ConfigTemplate(String text) {
                     "^\\s*(global|defaults|frontend|backend|listen|peers|resolvers|userlist|mailers|program"
                             + "|cache|ring|http-errors|fcgi-app|log-forward|log-profile|crt-store|traces|acme)"
                             + "(?=\\s|$)(\\s+[^\\s#]+)?");
+
+    private static final Pattern DEFAULTS_HEADER =
+            Pattern.compile("(?m)^[ \\t]*defaults([ \\t].*)?\\n");
 
     /** Writes the lines that stand for a directive, and the first {@code rules} of a section. */
     public interface Lines {
@@ -149,6 +153,48 @@ public record ConfigTemplate(String text) {
                 .filter(key -> !placed.contains(key))
                 .forEach(key -> more.append("\n@backend ").append(key));
         return new ConfigTemplate(more.toString());
+    }
+
+    /**
+     * Returns this template with lines inserted at the start of each {@code defaults} section.
+     *
+     * @param firstLines returns the lines to insert, given the stripped lines of the section
+     */
+    public ConfigTemplate withDefaultsPrefix(UnaryOperator<List<String>> firstLines) {
+        var out = new StringBuilder();
+        for (String section : text.split("(?m)(?=" + SECTION + ")")) {
+            Matcher header = DEFAULTS_HEADER.matcher(section);
+            int end = header.lookingAt() ? header.end() : 0;
+            out.append(section, 0, end);
+            if (end > 0) {
+                List<String> lines =
+                        section.lines().map(line -> line.strip().replaceAll("\\s+", " ")).toList();
+                firstLines.apply(lines).forEach(line -> out.append("    " + line + "\n"));
+            }
+            out.append(section, end, section.length());
+        }
+        return new ConfigTemplate(out.toString());
+    }
+
+    /**
+     * Returns this template with a place for sections that must not inherit the user's defaults.
+     * The directive {@code @isolated} is put before the first {@code defaults} section, where
+     * another one affects no other section. If there is no such place, {@code @internal} is put at
+     * the end.
+     */
+    public ConfigTemplate withInternalSections() {
+        Matcher header = DEFAULTS_HEADER.matcher(text);
+        if (header.find()) {
+            String before = text.substring(0, header.start());
+            if (count(before, ".if ") == count(before, ".endif")) {
+                return new ConfigTemplate(before + "@isolated\n" + text.substring(header.start()));
+            }
+        }
+        return new ConfigTemplate(text + "\n@internal");
+    }
+
+    private static long count(String text, String prefix) {
+        return text.lines().filter(line -> line.strip().startsWith(prefix)).count();
     }
 
     /**

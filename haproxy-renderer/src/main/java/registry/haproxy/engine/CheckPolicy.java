@@ -1,5 +1,6 @@
 package registry.haproxy.engine;
 
+import registry.haproxy.config.BackendSection;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

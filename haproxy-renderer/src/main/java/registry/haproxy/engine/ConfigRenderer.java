@@ -42,14 +42,6 @@ public final class ConfigRenderer {
     /** The weight of a server with an agent check, of which the agent reports a percentage. */
     static final int AGENT_WEIGHT = 100;
 
-    /** Takes the requests that older workers pass on. No key ends with a colon. */
-    private static final String PASSED_ON = "passed-on:";
-
-    /** The last one counts. Unlike "http-request redirect", "redirect" can't be skipped. */
-    private static final Pattern PASSES_ON =
-            Pattern.compile(
-                    "(?sm)(?!.*^\\s*redirect\\s).*^\\s*mode\\s+http\\b(?!.*^\\s*mode\\s).*");
-
     /** Answers what no route matches, after all rules of the user. */
     private static final String NO_ROUTE = "no-route:";
 
@@ -79,8 +71,7 @@ public final class ConfigRenderer {
     private final Map<String, BackendSection> sections = new HashMap<>();
     private final Map<String, CheckPolicy> checks = new HashMap<>();
 
-    /** The keys of backends whose requests an older worker passes on. */
-    private final Set<String> passing = new HashSet<>();
+    private RequestForwarding forwarding = new RequestForwarding(List.of(), "");
 
     private Map<String, Integer> versionOf = Map.of();
     private long version;
@@ -102,7 +93,9 @@ public final class ConfigRenderer {
         config.services().forEach(service -> services.put(service.key(), service));
         this.template =
                 Objects.requireNonNullElse(config.haproxy().template(), WHOLE)
-                        .with(services.keySet());
+                        .with(services.keySet())
+                        .withDefaultsPrefix(RequestForwarding::skipRules)
+                        .withInternalSections();
         this.places = template.places();
         this.others = ConfigFile.others(config.haproxy());
         this.global =
@@ -114,17 +107,15 @@ public final class ConfigRenderer {
                         .map(raw -> raw.replaceFirst("#.*", "").strip().replaceAll("\\s+", " "))
                         .toList();
         this.ownStateFile = isGiven("server-state-file");
-        this.settings = ConfigTemplate.settings(text());
-        settings.forEach((key, text) -> {
-            if (services.containsKey(key) && PASSES_ON.matcher(text).matches()) {
-                passing.add(key);
-            }
-        });
+        // The first rendering lacks the lines that depend on the sections, which are read from it.
+        String userText = text();
+        this.settings = ConfigTemplate.settings(userText);
         services.forEach((key, service) -> {
             var section = BackendSection.of(settings.getOrDefault(key, ""));
             sections.put(key, section);
             checks.put(key, CheckPolicy.of(service, section, "backend".equals(places.get(key))));
         });
+        this.forwarding = new RequestForwarding(sections.values(), userText);
     }
 
     /** All that HAProxy reads, but for the servers. */
@@ -147,6 +138,10 @@ public final class ConfigRenderer {
     /** Whether connections end as soon as their server is down. */
     boolean endsWhenDown(ServiceConfig service) {
         return addedOptions(service).contains(" on-marked-down shutdown-sessions");
+    }
+
+    private BackendSection section(String key) {
+        return sections.getOrDefault(key, BackendSection.EMPTY);
     }
 
     CheckPolicy check(ServiceConfig service) {
@@ -248,8 +243,8 @@ public final class ConfigRenderer {
      * default-server}; it has an address, so that nothing is to be resolved.
      */
     String addedOptions(ServiceConfig service) {
-        BackendSection section = sections.get(service.key());
-        return (section == null ? "" : section.defaultServerOptions())
+        return section(service.key())
+                        .defaultServerOptions()
                         .replaceAll(" (init-addr|resolvers|resolve-[a-z]+) +\\S+|[^ -~]|[;\"']", "")
                 + options(service);
     }
@@ -260,15 +255,6 @@ public final class ConfigRenderer {
         out.append(": changes made here are overwritten.\n");
         Path stateFile = stateFile(slots);
         out.append(template.render((word, key) -> lines(word, key, version, stateFile, slots)));
-        Set<String> standbys = new HashSet<>();
-        services.values().forEach(service -> standbys.add(service.standby()));
-        services.values().stream()
-                .filter(service -> standbys.contains(service.key()))
-                .forEach(standby -> {
-                    frontend(out, standby.key() + ":standby", standby.mode());
-                    line(out, bind(standby.key()));
-                    line(out, "default_backend " + standby.key());
-                });
         if (out.indexOf("default_backend " + NO_ROUTE) > 0) {
             out.append(
                     """
@@ -278,20 +264,36 @@ public final class ConfigRenderer {
                         http-request return status 404 content-type text/plain string "no route\\n"
                     """);
         }
-        if (!passing.isEmpty()) {
-            frontend(out, PASSED_ON, Mode.HTTP);
-            line(out, bind(PASSED_ON));
-            out.append(
-                    """
-                        http-request disable-l7-retry unless { method GET HEAD }
-                        http-request set-var(txn.backend) req.hdr(registry-backend)
-                        http-request set-header cookie %[req.fhdr(registry-cookie)] if { req.fhdr(registry-cookie) -m len 1: }
-                        http-request del-header registry-backend
-                        http-request del-header registry-cookie
-                        use_backend %[var(txn.backend)]
-                    """);
+        // In a chroot, the old worker could not reach the path that the local peer is bound to.
+        return global("chroot .*").isPresent()
+                ? out.toString()
+                : StickTables.addLocalPeer(out.toString(), socketBind(StickTables.PEERS + ":"));
+    }
+
+    /**
+     * Writes the frontends through which HAProxy connects to itself.
+     *
+     * @param isolated whether they can have a {@code defaults} section of their own
+     */
+    private void internalFrontends(StringBuilder out, boolean isolated) {
+        Set<String> standbys = new HashSet<>();
+        services.values().forEach(service -> standbys.add(service.standby()));
+        for (ServiceConfig standby : services.values()) {
+            if (standbys.contains(standby.key())) {
+                frontend(out, standby.key() + ":standby", standby.mode());
+                line(out, bind(standby.key()));
+                line(out, "default_backend " + standby.key());
+            }
         }
-        return out.toString();
+        for (String name : forwarding.frontends()) {
+            frontend(out, name, Mode.HTTP);
+            line(out, bind(name));
+            forwarding.frontendLines(name).forEach(directive -> line(out, directive));
+        }
+        if (isolated && !out.isEmpty()) {
+            // The frontend that has the real client enforces the timeouts.
+            out.insert(0, "defaults\n    timeout client 24d\n").append('\n');
+        }
     }
 
     /** What stands for a directive of a template. */
@@ -306,7 +308,8 @@ public final class ConfigRenderer {
             case "global" -> global(out, version, stateFile);
             case "defaults" -> defaults(out);
             case "frontends" -> frontends(out);
-            case "rules" -> passOn(out, Objects.requireNonNull(key));
+            case "isolated", "internal" -> internalFrontends(out, word.equals("isolated"));
+            case "rules" -> forwardingRules(out, Objects.requireNonNull(key));
             default -> {
                 ServiceConfig service = Objects.requireNonNull(services.get(key));
                 if (word.equals("backend")) {
@@ -320,24 +323,8 @@ public final class ConfigRenderer {
         return out.toString();
     }
 
-    /**
-     * A reload leaves an idle connection to the worker before, for one more request. That worker
-     * checks no server and takes no changes any more, so the present one has to choose the server.
-     * The rules of the section are for the old one alone: the present one does not know whether the
-     * client uses TLS.
-     */
-    private void passOn(StringBuilder out, String key) {
-        if (passing.contains(key)) {
-            // HAProxy removes a cookie of its own.
-            out.append(
-                    """
-                        http-request set-header registry-backend %s if { stopping }
-                        http-request set-header registry-cookie %%[req.fhdr(cookie)] if { stopping }
-                        http-request allow if { fe_name passed-on: }
-                        http-response allow if { fe_name passed-on: }
-                    """
-                            .formatted(key));
-        }
+    private void forwardingRules(StringBuilder out, String key) {
+        RequestForwarding.rules(key, section(key)).forEach(rule -> line(out, rule));
     }
 
     /** Whether HAProxy sends a request of this backend to another server when it is cut. */
@@ -492,8 +479,12 @@ public final class ConfigRenderer {
     }
 
     private String bind(String name) {
+        return socketBind(name) + " accept-proxy";
+    }
+
+    private String socketBind(String name) {
         String owner = global("(user|uid) .*").map(line -> " " + line).orElse("");
-        return "bind " + entrance(sockets(), name) + " accept-proxy mode 600" + owner;
+        return "bind " + entrance(sockets(), name) + " mode 600" + owner;
     }
 
     private String sockets() {
@@ -503,9 +494,9 @@ public final class ConfigRenderer {
     }
 
     /** Leads to {@link #bind}. */
-    private String server(String name, String key) {
+    private String internalAddress(String key) {
         String folder = global("chroot .*").isPresent() ? "" : sockets();
-        return "server " + name + " unix@" + entrance(folder, key) + " send-proxy-v2 no-ssl ";
+        return "unix@" + entrance(folder, key) + " send-proxy-v2 no-ssl ";
     }
 
     private void backend(StringBuilder out, ServiceConfig service) {
@@ -521,7 +512,7 @@ public final class ConfigRenderer {
             // elsewhere.
             line(out, "http-request disable-l7-retry if METH_POST or { method PATCH }");
         }
-        passOn(out, service.key());
+        forwardingRules(out, service.key());
         check(service).directives().forEach(directive -> line(out, directive));
         service.backend().forEach(raw -> line(out, raw));
     }
@@ -540,17 +531,12 @@ public final class ConfigRenderer {
             line(out, ServerLine.of(server.name(), server.id(), server.member()) + options);
         }
         if (service.standby() != null) {
-            String server = server(String.valueOf(service.backup()), service.standby());
+            String server = "server " + service.backup() + " " + internalAddress(service.standby());
             line(out, server + "backup id " + (SlotLayout.MOST + 1));
         }
-        if (passing.contains(service.key())) {
-            // In maintenance, so that nothing else chooses it.
-            line(out, "force-persist if { stopping }");
-            line(out, "use-server present-worker if { stopping }");
-            String server = server("present-worker", PASSED_ON);
-            String last = "disabled no-check no-agent-check non-stick id ";
-            line(out, server + last + (SlotLayout.MOST + 2));
-        }
+        forwarding
+                .servers(section(service.key()), this::internalAddress)
+                .forEach(directive -> line(out, directive));
     }
 
     static String millis(Duration duration) {

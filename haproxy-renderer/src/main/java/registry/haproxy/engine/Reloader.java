@@ -157,7 +157,8 @@ public final class Reloader {
         } else if (validated != wanted.version()) {
             // The reload is left to the next step, which has the servers as they are by then.
             validated = rejectIfInvalid(wanted) ? 0 : wanted.version();
-        } else if (nanoTime.getAsLong() - lastReload >= APART.toNanos()) {
+        } else if (nanoTime.getAsLong() - lastReload >= APART.toNanos()
+                && !StickTables.wouldLoseEntries(session)) {
             begin(wanted, loaded);
         }
     }

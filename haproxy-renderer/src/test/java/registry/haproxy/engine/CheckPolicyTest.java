@@ -1,5 +1,6 @@
 package registry.haproxy.engine;
 
+import registry.haproxy.config.BackendSection;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;

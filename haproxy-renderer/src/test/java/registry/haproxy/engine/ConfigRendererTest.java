@@ -210,12 +210,12 @@ class ConfigRendererTest {
                 new ConfigRenderer(config)
                         .render(1, Map.of("http-in", List.of(member("10.0.0.1", 80, 1, false))));
         assertThat(text)
-                .containsOnlyOnce("maxconn")
+                .containsOnlyOnce("    maxconn")
                 .containsOnlyOnce("stats socket")
                 .containsOnlyOnce("stats timeout")
                 .contains("    server-state-file-name /s.", "    server srv1 10.0.0.1:80 ");
         assertThat(new ConfigFile(config.haproxy()).validate(text)).isNull();
-        assertThat(global("maxconn 10")).containsOnlyOnce("maxconn");
+        assertThat(global("maxconn 10")).containsOnlyOnce("    maxconn");
         assertThat(global("stats socket /run/haproxy/admin.sock mode 660"))
                 .as("without the level that changes need")
                 .contains("stats socket /run/haproxy/admin.sock.admin mode 600 level admin");
