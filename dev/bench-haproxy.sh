@@ -1,8 +1,9 @@
 #!/bin/sh
 # Measures HAProxy with the companion of target/registry, under load and faults, and prints a table, also kept in
-# target/bench-haproxy.md; 25 minutes.
+# target/bench-haproxy.md; 45 minutes.
 #   BENCH_RUNS=1             how often each is measured; five times without it
-#   BENCH_ROWS=faults,hop    only these sections of it-tests/…/haproxy/HaproxyBench.java
+#   BENCH_ROWS=faults,hop    only these sections: checks, faults, frozen, changes, hostile, reloads, scale, lag,
+#                            reload-lag, idle, hop
 # Wants JAVA_HOME, haproxy 2.6 or newer.
 set -eu
 

@@ -1,6 +1,5 @@
 package registry.haproxy.engine;
 
-import registry.haproxy.config.BackendSection;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,6 +1,5 @@
 package registry.haproxy.engine;
 
-import registry.haproxy.config.BackendSection;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import java.io.IOException;
 import java.nio.file.Path;

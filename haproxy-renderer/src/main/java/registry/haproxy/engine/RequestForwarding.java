@@ -1,12 +1,12 @@
 package registry.haproxy.engine;
 
-import registry.haproxy.config.BackendSection;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
+import registry.haproxy.config.BackendSection;
 
 /**
  * The directives with which an old worker forwards requests to the current worker.

@@ -1,9 +1,9 @@
 package registry.haproxy.engine;
 
-import registry.haproxy.runtime.RuntimeApi.Session;
 import java.io.IOException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import registry.haproxy.runtime.RuntimeApi.Session;
 
 /**
  * Keeps stick table entries across a reload. An old worker hands over only the tables that belong

@@ -1,6 +1,5 @@
 package registry.haproxy.engine;
 
-import registry.haproxy.config.BackendSection;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;

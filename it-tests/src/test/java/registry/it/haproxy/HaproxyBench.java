@@ -24,6 +24,8 @@ final class HaproxyBench {
     /** Somebody reloads HAProxy meanwhile. */
     private static final Duration RELOADS = Duration.ofSeconds(20);
 
+    private static final Duration NO_RELOADS = Duration.ofDays(1);
+
     private final Path work;
     private final int runs;
     private final List<String> wanted;
@@ -65,26 +67,31 @@ final class HaproxyBench {
     private void measure() {
         section("checks", 1, this::checks);
         section("faults", 2, this::faults);
+        section("frozen", 1, this::frozen);
         section("changes", 1, this::changes);
         section("hostile", 1, this::hostile);
         section("reloads", 1, this::reloads);
         section("scale", 1, this::scale);
+        section("lag", 1, this::lag);
+        section("reload-lag", 1, 1, NO_RELOADS, this::reloadLag);
+        section("idle", 1, 1, NO_RELOADS, this::idle);
         // With one backend, so that direct and through meet the same one.
-        section("hop", 1, 1, this::hop);
+        section("hop", 1, 1, RELOADS, this::hop);
     }
 
     /** A site for the section, measured run by run; one that fails does not hide the others. */
     private void section(String name, int agents, Consumer<Site> run) {
-        section(name, agents, Site.BACKENDS, run);
+        section(name, agents, Site.BACKENDS, RELOADS, run);
     }
 
-    private void section(String name, int agents, int backends, Consumer<Site> run) {
+    private void section(
+            String name, int agents, int backends, Duration reloads, Consumer<Site> run) {
         if (!wanted.isEmpty() && !wanted.contains(name)) {
             return;
         }
         for (int i = 0; i < runs; i++) {
             System.err.println("# " + name + ", run " + (i + 1));
-            try (Site site = Site.start(folder(name), agents, backends, RELOADS)) {
+            try (Site site = Site.start(folder(name), agents, backends, reloads)) {
                 try {
                     warmUp(site);
                     run.accept(site);
@@ -134,6 +141,16 @@ final class HaproxyBench {
         note(HaproxyRow.FREEZE_200_OUT, HaproxyRow.FREEZE_200_FAILED, faults.freezeBackend(200));
         note(HaproxyRow.FREEZE_1000_OUT, HaproxyRow.FREEZE_1000_FAILED, faults.freezeBackend(1000));
         note(HaproxyRow.FROZEN_NODE_OUT, HaproxyRow.FROZEN_NODE_FAILED, faults.freezeNode(200));
+    }
+
+    /** Compares HAProxy's check types, with a registry check that has typical settings. */
+    private void frozen(Site site) {
+        var faults = new Faults(site);
+        site.instances().forEach(instance -> site.register(instance, Duration.ofSeconds(10)));
+        note(HaproxyRow.FROZEN_HTTP_OUT, HaproxyRow.FROZEN_HTTP_FAILED, faults.freezeBackend(20));
+        site.change(Site.serviceEntry(Site.WEB, site.front(), "drain: 5s"));
+        site.awaitServing();
+        note(HaproxyRow.FROZEN_TCP_OUT, HaproxyRow.FROZEN_TCP_FAILED, faults.freezeBackend(20));
     }
 
     private void note(HaproxyRow out, HaproxyRow failed, Faults.Outcome outcome) {
@@ -212,6 +229,32 @@ final class HaproxyBench {
         table.add(HaproxyRow.SCALE_RELOADS, outcome.reloads());
         table.add(HaproxyRow.SCALE_RSS, outcome.residentMegabytes());
         table.add(HaproxyRow.SCALE_CPU, outcome.cpuPercent());
+    }
+
+    private void lag(Site site) {
+        noteLag(HaproxyRow.LAG, new Scale(site, 100, 20).follow(10, Duration.ofSeconds(30)));
+    }
+
+    private void reloadLag(Site site) {
+        noteLag(
+                HaproxyRow.RELOAD_LAG,
+                new Scale(site, 100, 20).followDuringReloads(10, Duration.ofSeconds(30)));
+    }
+
+    private void noteLag(HaproxyRow row, Scale.Outcome outcome) {
+        System.err.println(outcome);
+        table.add(
+                row,
+                outcome.lost() > 0
+                        ? Double.POSITIVE_INFINITY
+                        : Figures.share(outcome.lagMillis(), 0.99));
+    }
+
+    private void idle(Site site) {
+        var scale = new Scale(site, 20, 10);
+        table.add(
+                HaproxyRow.IDLE_CPU,
+                scale.idleCpuPercent(Duration.ofSeconds(15), Duration.ofSeconds(30)));
     }
 
     private void hop(Site site) {

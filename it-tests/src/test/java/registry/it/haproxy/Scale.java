@@ -4,21 +4,28 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionTimeoutException;
 import registry.it.Ports;
 
 /** Many services with many instances, which come and go all the time; nobody listens there. */
-record Scale(Site site, int services, int size) {
+record Scale(Site site, int services, int size, List<Integer> ports) {
     // So many instances are away at a time.
     private static final int AWAY = 60;
     private static final Duration LONGEST_LAG = Duration.ofSeconds(30);
+
+    Scale(Site site, int services, int size) {
+        this(site, services, size, IntStream.of(Ports.free(services)).boxed().toList());
+    }
 
     /**
      * The cost and the lag of following.
@@ -48,9 +55,57 @@ record Scale(Site site, int services, int size) {
     }
 
     Outcome follow(int perSecond, Duration time) {
+        fillAndAwait();
+        return measure(perSecond, time);
+    }
+
+    /** Like {@link #follow}, while one configuration edit after another reloads HAProxy. */
+    Outcome followDuringReloads(int perSecond, Duration time) {
+        fillAndAwait();
+        var done = new AtomicBoolean();
+        CompletableFuture<Void> edits =
+                CompletableFuture.runAsync(
+                        () -> {
+                            for (int edit = 0; !done.get(); edit++) {
+                                site.change(
+                                        input(
+                                                "backend: [http-response set-header X-Edit "
+                                                        + edit
+                                                        + "]"));
+                            }
+                        },
+                        Thread::startVirtualThread);
+        try {
+            return measure(perSecond, time);
+        } finally {
+            done.set(true);
+            edits.join();
+        }
+    }
+
+    /** Returns the CPU use of {@code registry-haproxy} without changes, in percent of a core. */
+    double idleCpuPercent(Duration warmUp, Duration time) {
+        fillAndAwait();
+        pause(warmUp);
+        Duration before = site.companionFigures().cpu();
+        long begun = System.nanoTime();
+        pause(time);
+        return 100
+                * site.companionFigures().cpu().minus(before).toMillis()
+                / Figures.millisSince(begun);
+    }
+
+    private static void pause(Duration time) {
+        Awaitility.await().pollDelay(time).atMost(time.plusMinutes(1)).until(() -> true);
+    }
+
+    private void fillAndAwait() {
         fill();
         awaitAll();
         Site.await(site::isInStep);
+    }
+
+    private Outcome measure(int perSecond, Duration time) {
         int reloads = site.reloads();
         Duration cpu = site.companionFigures().cpu();
         long begun = System.nanoTime();
@@ -97,19 +152,22 @@ record Scale(Site site, int services, int size) {
 
     /** Registers all, and has the companion follow them. */
     void fill() {
-        int[] ports = Ports.free(services);
-        var input = new StringBuilder(site.webService(""));
+        for (int instance = 0; instance < services * size; instance++) {
+            put(instance);
+        }
+        site.change(input(""));
+    }
+
+    private String input(String webSettings) {
+        var input = new StringBuilder(site.webService(webSettings));
         for (int service = 0; service < services; service++) {
             input.append(
                     Site.serviceEntry(
                             name(service),
-                            ports[service],
+                            ports.get(service),
                             "check: {type: none}\nslots: " + 2 * size));
         }
-        for (int instance = 0; instance < services * size; instance++) {
-            put(instance);
-        }
-        site.change(input.toString());
+        return input.toString();
     }
 
     private void awaitAll() {

@@ -379,14 +379,19 @@ final class Site implements AutoCloseable {
      * decide.
      */
     void register(Instance instance) {
+        register(instance, Duration.ofSeconds(1));
+    }
+
+    /** Registers an instance whose HTTP check has the given interval and the same timeout. */
+    void register(Instance instance, Duration checkInterval) {
         String body =
                 """
                 {"ID": "%1$s", "Name": "web", "Address": "127.0.0.1", "Port": %2$d, "Checks": [
-                  {"CheckID": "http-%1$s", "HTTP": "http://127.0.0.1:%2$d/", "Interval": "1s",
-                   "Timeout": "1s", "Status": "passing"},
+                  {"CheckID": "http-%1$s", "HTTP": "http://127.0.0.1:%2$d/", "Interval": "%3$ds",
+                   "Timeout": "%3$ds", "Status": "passing"},
                   {"CheckID": "ttl-%1$s", "TTL": "1h", "Status": "passing"}]}
                 """
-                        .formatted(instance.id(), instance.port());
+                        .formatted(instance.id(), instance.port(), checkInterval.toSeconds());
         instances.put(instance.id(), instance);
         agents.forEach(agent -> put(agent, "/v1/agent/service/register", body));
     }
