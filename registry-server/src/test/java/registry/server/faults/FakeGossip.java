@@ -7,7 +7,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.function.BiFunction;
+import java.util.function.ToIntFunction;
 import registry.server.leader.Members;
 
 /**
@@ -34,17 +34,17 @@ final class FakeGossip {
     /**
      * What one server knows of all.
      *
-     * @param ports where this server finds another
+     * @param ports the RPC port of each server
      */
-    Members seenBy(String server, BiFunction<String, String, Integer> ports) {
+    Members seenBy(String server, ToIntFunction<String> ports) {
         return new View(server, ports);
     }
 
     private final class View implements Members {
         private final String self;
-        private final BiFunction<String, String, Integer> ports;
+        private final ToIntFunction<String> ports;
 
-        View(String self, BiFunction<String, String, Integer> ports) {
+        View(String self, ToIntFunction<String> ports) {
             this.self = self;
             this.ports = ports;
         }
@@ -59,7 +59,7 @@ final class FakeGossip {
                                     name,
                                     "127.0.0.1",
                                     true,
-                                    ports.apply(self, name),
+                                    ports.applyAsInt(name),
                                     known.state,
                                     new TreeMap<>(),
                                     known.facts)));

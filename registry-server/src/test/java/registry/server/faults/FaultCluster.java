@@ -89,8 +89,7 @@ final class FaultCluster implements AutoCloseable {
                         new Life(
                                 dir,
                                 config(),
-                                gossip.seenBy(
-                                        name, (from, to) -> network.address(from, to).getPort()),
+                                gossip.seenBy(name, network::advertisedPort),
                                 applied,
                                 port -> network.up(name, port));
             } catch (IOException e) {
@@ -105,7 +104,7 @@ final class FaultCluster implements AutoCloseable {
                     name,
                     "id-" + name,
                     "127.0.0.1",
-                    8300,
+                    network.advertisedPort(name),
                     new ServerConfig.Options(
                             nodes.size(),
                             RAFT_MULTIPLIER,

@@ -1,9 +1,12 @@
 package registry.server.faults;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.BufferedInputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
@@ -18,6 +21,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
+import registry.server.raft.RaftDisk;
 
 /**
  * Stands between servers whose links are real: for each pair and direction there is a door, and
@@ -39,7 +43,7 @@ final class FaultyNetwork implements AutoCloseable {
     private static final byte REPLY = 3;
 
     private final Map<Way, Weather> weather = new ConcurrentHashMap<>();
-    private final Map<Way, Door> doors = new ConcurrentHashMap<>();
+    private final Map<String, Door> doors = new ConcurrentHashMap<>();
     private final Map<String, Integer> ports = new ConcurrentHashMap<>();
 
     /** Counts a server's lives: what a dead one still says goes nowhere. */
@@ -57,9 +61,9 @@ final class FaultyNetwork implements AutoCloseable {
         this.promises = promises;
     }
 
-    /** Where {@code from} finds {@code to}. */
-    InetSocketAddress address(String from, String to) {
-        return doors.computeIfAbsent(new Way(from, to), way -> new Door(way)).address();
+    /** Returns the port that a server advertises, at which its connections are intercepted. */
+    int advertisedPort(String server) {
+        return doors.computeIfAbsent(server, Door::new).socket.getLocalPort();
     }
 
     /** The server listens here from now on. */
@@ -71,11 +75,7 @@ final class FaultyNetwork implements AutoCloseable {
     void down(String server) {
         life(server).incrementAndGet();
         ports.remove(server);
-        doors.forEach((way, door) -> {
-            if (way.from.equals(server) || way.to.equals(server)) {
-                door.hangUp();
-            }
-        });
+        doors.values().forEach(door -> door.hangUp(server));
     }
 
     void weather(String from, String to, Weather next) {
@@ -90,28 +90,29 @@ final class FaultyNetwork implements AutoCloseable {
         return lives.computeIfAbsent(server, name -> new AtomicLong());
     }
 
-    /** Takes the calls of one server for another. */
+    /** A proxy for the connections to one server. The handshake identifies the caller. */
     private final class Door {
-        private final Way way;
+        private final String to;
         private final ServerSocket socket;
-        private final Set<Socket> open = ConcurrentHashMap.newKeySet();
+        private final Map<Socket, Way> open = new ConcurrentHashMap<>();
 
-        Door(Way way) {
-            this.way = way;
+        Door(String to) {
+            this.to = to;
             try {
                 socket = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
             } catch (IOException e) {
                 throw new IllegalStateException(e);
             }
-            Thread.ofVirtual().name("door " + way).start(this::accept);
+            Thread.ofVirtual().name("door " + to).start(this::accept);
         }
 
-        InetSocketAddress address() {
-            return (InetSocketAddress) socket.getLocalSocketAddress();
-        }
-
-        void hangUp() {
-            open.forEach(FaultyNetwork::closeQuietly);
+        /** Closes the connections from and to a server. */
+        void hangUp(String server) {
+            open.forEach((connection, way) -> {
+                if (way.from.equals(server) || way.to.equals(server)) {
+                    closeQuietly(connection);
+                }
+            });
         }
 
         private void accept() {
@@ -119,15 +120,36 @@ final class FaultyNetwork implements AutoCloseable {
                 try {
                     Socket caller = socket.accept();
                     sockets.add(caller);
-                    open.add(caller);
-                    Thread.ofVirtual().name("connection " + way).start(() -> connect(caller));
+                    Thread.ofVirtual().name("connection " + to).start(() -> identify(caller));
                 } catch (IOException e) {
                     // Closed, or out of descriptors for a moment.
                 }
             }
         }
 
-        private void connect(Socket caller) {
+        private void identify(Socket caller) {
+            try {
+                var in =
+                        new DataInputStream(
+                                new BufferedInputStream(caller.getInputStream(), 1 << 16));
+                in.mark(HELLO_FIXED + 2 * 256);
+                in.skipNBytes(HELLO_FIXED);
+                in.skipNBytes(in.readUnsignedByte()); // the cluster ID
+                String id = new String(in.readNBytes(in.readUnsignedByte()), UTF_8);
+                in.reset();
+                String from =
+                        doors.keySet().stream()
+                                .filter(name -> id.equals("id-" + name) || RaftDisk.isOf(id, name))
+                                .findFirst()
+                                .orElseThrow(() -> new IOException("unknown caller " + id));
+                connect(new Way(from, to), caller, in);
+            } catch (IOException e) {
+                forget(caller);
+            }
+        }
+
+        private void connect(Way way, Socket caller, InputStream fromCaller) {
+            open.put(caller, way);
             Integer port = ports.get(way.to);
             boolean cut = between(way.from, way.to).cut() || between(way.to, way.from).cut();
             if (port == null || cut) {
@@ -136,14 +158,19 @@ final class FaultyNetwork implements AutoCloseable {
             }
             Socket called = new Socket();
             sockets.add(called);
-            open.add(called);
+            open.put(called, way);
             try {
                 caller.setTcpNoDelay(true);
                 called.setTcpNoDelay(true);
                 called.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
                 Map<Long, Object> questions = new ConcurrentHashMap<>();
-                var there = new Pipe(way, caller, called, questions);
-                var back = new Pipe(new Way(way.to, way.from), called, caller, questions);
+                var there = new Pipe(way, fromCaller, called, questions);
+                var back =
+                        new Pipe(
+                                new Way(way.to, way.from),
+                                called.getInputStream(),
+                                caller,
+                                questions);
                 Thread.ofVirtual().name("pipe " + way).start(() -> run(back, called, caller));
                 run(there, caller, called);
             } catch (IOException e) {
@@ -178,9 +205,9 @@ final class FaultyNetwork implements AutoCloseable {
         private final Map<Long, Object> questions;
         private final long lifeOfSender;
 
-        Pipe(Way way, Socket from, Socket to, Map<Long, Object> questions) throws IOException {
+        Pipe(Way way, InputStream from, Socket to, Map<Long, Object> questions) throws IOException {
             this.way = way;
-            this.in = new DataInputStream(new BufferedInputStream(from.getInputStream(), 1 << 16));
+            this.in = new DataInputStream(new BufferedInputStream(from, 1 << 16));
             this.out = new DataOutputStream(to.getOutputStream());
             this.questions = questions;
             this.lifeOfSender = life(way.from).get();
