@@ -129,7 +129,9 @@ final class MixIT {
                                 discovery);
                 discovery.startInstances();
                 discovery.addMarker(cluster.awaitLeader());
+                // The first requests to a new agent are slow, so no deadline applies yet.
                 all.forEach(Workload::start);
+                awaitRounds(watchers);
                 discovery.expect("the start", List.of(), List.of());
                 discovery.awaitConvergence();
                 discovery.requireMarker();

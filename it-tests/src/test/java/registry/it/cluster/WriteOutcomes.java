@@ -28,7 +28,7 @@ final class WriteOutcomes extends Workload {
     /** Long enough to receive the outcome of the agent's own retries. */
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
-    private static final Duration WRITE_INTERVAL = Duration.ofMillis(200);
+    private static final Duration WRITE_INTERVAL = Duration.ofMillis(400);
     private static final Duration GATE_INTERVAL = Duration.ofMillis(700);
     private static final int MAX_REPORTED = 10;
     private static final String KEY_PREFIX = "outcome/";
@@ -53,8 +53,11 @@ final class WriteOutcomes extends Workload {
 
         /** Returns the outcome that an HTTP response reports. */
         static Outcome of(int status, String body) {
-            if (status == 200) {
+            if (status == 200 || body.contains("the write was applied, but")) {
                 return APPLIED;
+            }
+            if (body.contains("it is not known whether")) {
+                return UNKNOWN;
             }
             boolean isRejection = status != 500 || REJECTIONS.stream().anyMatch(body::contains);
             return isRejection ? REJECTED : UNKNOWN;

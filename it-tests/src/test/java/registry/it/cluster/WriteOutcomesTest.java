@@ -33,12 +33,14 @@ final class WriteOutcomesTest {
             delimiter = '|',
             textBlock =
                     """
-                    200 | {}                                | APPLIED
-                    409 | rolled back                       | REJECTED
-                    503 | too many pending writes           | REJECTED
-                    500 | No cluster leader                 | REJECTED
-                    500 | Check 'open' is in critical state | REJECTED
-                    500 | leadership lost while committing  | UNKNOWN
+                    200 | {}                                            | APPLIED
+                    500 | the write was applied, but its answer is lost | APPLIED
+                    409 | rolled back                                   | REJECTED
+                    503 | too many pending writes                       | REJECTED
+                    500 | No cluster leader                             | REJECTED
+                    500 | Check 'open' is in critical state             | REJECTED
+                    500 | it is not known whether the write was applied | UNKNOWN
+                    500 | it is not known whether...: No cluster leader | UNKNOWN
                     """)
     void classifiesResponse(int status, String body, Outcome expected) {
         assertThat(Outcome.of(status, body)).isEqualTo(expected);

@@ -1,0 +1,562 @@
+package registry.it.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.awaitility.core.ConditionFactory;
+import org.awaitility.core.ThrowingRunnable;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import registry.api.client.RegistryClient.Answer;
+import registry.it.Cluster;
+import registry.it.Launcher;
+import registry.it.Node;
+import registry.it.NodeLogs;
+
+/**
+ * Verifies that every agent belongs to exactly one cluster, and changes it only as documented. Each
+ * cluster stores its name in the key {@code cluster}, so a read shows which cluster an agent uses.
+ */
+@ExtendWith(NodeLogs.class)
+@Execution(ExecutionMode.CONCURRENT)
+final class ClusterIdentityIT {
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
+
+    /** How long its own servers must be silent before a client may adopt another cluster. */
+    private static final Duration ADOPTION_DELAY = Duration.ofSeconds(15);
+
+    /** How long a test watches for something that must not happen. */
+    private static final Duration OBSERVATION = ADOPTION_DELAY.multipliedBy(2);
+
+    private static final int STATUS_CRITICAL = 2;
+    private static final String NO_CLUSTER = "no cluster";
+    private static final ObjectMapper JSON = new ObjectMapper();
+
+    /** Where a client finds the server that replaces all of its servers. */
+    enum Rebuild {
+        SAME_ADDRESS,
+        OTHER_CONFIGURED_ADDRESS,
+        ADDRESS_GIVEN_TO_JOIN
+    }
+
+    @Test
+    void rejectsAgentOfAnotherDatacenter() throws Exception {
+        try (Cluster cluster = Cluster.of(1).prepare()) {
+            Node server = cluster.node("s1");
+            Node stranger =
+                    client(
+                            cluster,
+                            "stranger",
+                            cluster.addHost(),
+                            Map.of("datacenter", "test"),
+                            server);
+            server.restart();
+            eventually().until(stranger::isResponding);
+
+            Launcher.Result inbound = stranger.cli("join", server.address());
+            Launcher.Result outbound = server.cli("join", stranger.address());
+
+            assertThat(List.of(inbound, outbound)).noneMatch(join -> join.exit() == 0);
+            assertThat(inbound.all() + stranger.agent().log()).containsPattern("datacenter.*dc1");
+            assertThat(aliveMembers(server)).containsExactly("s1");
+            assertThat(aliveMembers(stranger)).containsExactly("stranger");
+            assertThat(webInstances(server)).isEmpty();
+        }
+    }
+
+    @Test
+    void clientKeepsItsClusterUntilItLeaves() throws Exception {
+        try (Cluster cluster = production(Cluster.of(1).clients(1))) {
+            Node server = cluster.node("s1");
+            Node client = cluster.node("c1");
+            Node stray = server(cluster, "stray", cluster.addHost());
+            join(stray, server);
+            eventually().untilAsserted(() -> assertReportsTwoClusters(client));
+            eventually().untilAsserted(() -> assertReportsTwoClusters(server));
+
+            // The stored ID outweighs the join address, even if only the stray server responds.
+            cluster.kill(List.of(server, client));
+            client.agent().reconfigure("retry_join", List.of(stray.address()));
+            client.spawn();
+            eventually().until(() -> aliveMembers(client).contains("stray"));
+            server.spawn();
+            awaitCluster(client, "production", "stray");
+
+            client.leave();
+            client.spawn();
+            awaitCluster(client, "stray", "production");
+        }
+    }
+
+    @Test
+    void oldServersStopServingWhenTheyMeetTheirSuccessor() throws Exception {
+        try (Cluster cluster = production(Cluster.of(3).clients(1))) {
+            Node client = cluster.node("c1");
+            List<Node> oldServers = cluster.servers().subList(1, 3);
+            recover(cluster, "recovered");
+            awaitCluster(client, "recovered", "production");
+            assertThat(tryLock(client)).isTrue();
+
+            oldServers.forEach(Node::spawn);
+
+            for (Node server : oldServers) {
+                awaitSuperseded(server);
+            }
+            assertThat(clusterOf(client)).isEqualTo("recovered");
+            assertThat(tryLock(client)).isFalse();
+        }
+    }
+
+    @Tag("soak")
+    @Test
+    void clientRejectsRequestsWhileOnlyAStrayServerResponds() throws Exception {
+        try (Cluster cluster = production(Cluster.of(1).clients(1))) {
+            Node server = cluster.node("s1");
+            Node client = cluster.node("c1");
+            Node stray = server(cluster, "stray", cluster.addHost());
+            join(client, stray);
+            eventually().untilAsserted(() -> assertReportsTwoClusters(client));
+
+            server.kill();
+
+            // The stray server is at a join address, but it responded together with the client's
+            // own.
+            consistently(() -> assertThat(clusterOf(client)).isEqualTo(NO_CLUSTER));
+            client.kill();
+            client.agent().reconfigure("retry_join", List.of(server.address(), stray.address()));
+            client.spawn();
+            consistently(() -> assertThat(clusterOf(client)).isEqualTo(NO_CLUSTER));
+            assertThat(put(client, "/v1/kv/misdirected", "").isOk()).isFalse();
+            assertThat(get(stray, "/v1/kv/misdirected").status()).isEqualTo(404);
+            assertReportsTwoClusters(client);
+
+            client.leave();
+            client.agent().reconfigure("retry_join", List.of(stray.address()));
+            client.spawn();
+            awaitCluster(client, "stray", "production");
+        }
+    }
+
+    @Tag("soak")
+    @Test
+    void statusRecoversWhenTheStrayServerIsStopped() throws Exception {
+        try (Cluster cluster = production(Cluster.of(1).clients(1))) {
+            Node stray = server(cluster, "stray", cluster.addHost());
+            join(stray, cluster.node("s1"));
+            eventually().untilAsserted(() -> assertReportsTwoClusters(cluster.node("c1")));
+
+            stray.kill();
+
+            for (Node node : cluster.nodes()) {
+                eventually().until(() -> node.cli("status").exit() < STATUS_CRITICAL);
+            }
+        }
+    }
+
+    /** A cloud gives the address of a dead production host to a host of a test cluster. */
+    @Tag("soak")
+    @ParameterizedTest
+    @ValueSource(strings = {"dc1", "test"})
+    void hostOnAReusedAddressStaysInItsOwnCluster(String datacenter) throws Exception {
+        try (Cluster cluster = production(Cluster.of(1).clients(1))) {
+            Node server = cluster.node("s1");
+            Node deadHost = cluster.node("c1");
+            Map<String, Object> config = Map.of("datacenter", datacenter);
+            Node testServer = server(cluster, "test", cluster.addHost(), config);
+            deadHost.kill();
+            eventually().until(() -> !aliveMembers(server).contains("c1"));
+
+            // The same name, as with names that are derived from the address. Only the ID differs.
+            Node newHost = client(cluster, "c1", deadHost.address(), config, testServer);
+            awaitCluster(newHost, "test", "production");
+            eventually().until(() -> !webInstances(testServer).isEmpty());
+
+            ThrowingRunnable clustersAreSeparate =
+                    () -> {
+                        assertThat(aliveMembers(server)).containsExactly("s1");
+                        assertThat(aliveMembers(testServer))
+                                .containsExactlyInAnyOrder("test", "c1");
+                        assertThat(webInstances(server)).isEmpty();
+                        assertThat(clusterOf(newHost)).isEqualTo("test");
+                    };
+            consistently(clustersAreSeparate);
+
+            // After a restart the server takes the address from serf/members.json.
+            server.kill();
+            server.restart();
+            consistently(clustersAreSeparate);
+        }
+    }
+
+    @Tag("soak")
+    @ParameterizedTest
+    @EnumSource
+    void runningClientAdoptsRebuiltServers(Rebuild rebuild) throws Exception {
+        try (Cluster cluster = Cluster.of(1).prepare()) {
+            Node oldServer = cluster.node("s1");
+            String address =
+                    rebuild == Rebuild.SAME_ADDRESS ? oldServer.address() : cluster.addHost();
+            Node newServer = prepareServer(cluster, "s1", address, Map.of());
+            Node[] joinAddresses =
+                    rebuild == Rebuild.OTHER_CONFIGURED_ADDRESS
+                            ? new Node[] {oldServer, newServer}
+                            : new Node[] {oldServer};
+            Node client = client(cluster, "c1", cluster.addHost(), Map.of(), joinAddresses);
+            oldServer.restart();
+            name(oldServer, "production");
+            eventually().until(() -> !webInstances(oldServer).isEmpty());
+
+            long lastResponse = System.nanoTime();
+            assertThat(clusterOf(client)).isEqualTo("production");
+            oldServer.kill();
+            newServer.restart();
+            name(newServer, "rebuilt");
+            if (rebuild == Rebuild.ADDRESS_GIVEN_TO_JOIN) {
+                join(client, newServer);
+            }
+
+            await().atMost(Duration.ofMinutes(1))
+                    .until(() ->
+                            clusterOf(client).equals("rebuilt")
+                                    && !webInstances(newServer).isEmpty());
+            assertThat(Duration.ofNanos(System.nanoTime() - lastResponse))
+                    .isGreaterThan(ADOPTION_DELAY);
+            assertThat(client.agent().log()).containsPattern("WARN.*adopt");
+        }
+    }
+
+    @Tag("soak")
+    @Test
+    void clientDoesNotAdoptAClusterThatIsNotAtAJoinAddress() throws Exception {
+        try (Cluster cluster = production(Cluster.of(1).clients(1))) {
+            Node client = cluster.node("c1");
+            cluster.node("s1").kill();
+            Node other = server(cluster, "other", cluster.addHost());
+            join(other, client);
+
+            consistently(() -> assertThat(clusterOf(client)).isEqualTo(NO_CLUSTER));
+
+            join(client, other);
+            awaitCluster(client, "other", "production");
+        }
+    }
+
+    @Tag("soak")
+    @Test
+    void snapshotRestoreDoesNotChangeTheClusterId() throws Exception {
+        try (Cluster cluster = production(Cluster.of(1).clients(1))) {
+            Node server = cluster.node("s1");
+            Node staging = server(cluster, "staging", cluster.addHost());
+            Node stagingClient =
+                    client(cluster, "staging-client", cluster.addHost(), Map.of(), staging);
+            awaitCluster(stagingClient, "staging", "production");
+            String snapshot = server.agent().folder().resolve("backup.snap").toString();
+            run(server, "snapshot", "save", snapshot);
+
+            run(staging, "snapshot", "restore", snapshot);
+            staging.kill();
+            staging.restart();
+
+            name(stagingClient, "staging");
+            assertThat(stagingClient.agent().log()).doesNotContainPattern("WARN.*adopt");
+            join(staging, server);
+            eventually().untilAsserted(() -> assertReportsTwoClusters(server));
+            staging.kill();
+            consistently(() -> assertThat(clusterOf(stagingClient)).isEqualTo(NO_CLUSTER));
+            assertThat(clusterOf(cluster.node("c1"))).isEqualTo("production");
+        }
+    }
+
+    @Tag("soak")
+    @Test
+    void clientThatMissedTwoRecoveriesFollowsTheSuccessorAndDoesNotGoBack() throws Exception {
+        try (Cluster cluster = production(Cluster.of(3).clients(1))) {
+            Node client = cluster.node("c1");
+            client.kill();
+            recover(cluster, "first recovery");
+            recover(cluster, "second recovery");
+            client.spawn();
+            awaitCluster(client, "second recovery", "production");
+
+            // The old servers are at join addresses and never meet the successor.
+            cluster.kill(List.of(client, cluster.node("s1")));
+            cluster.servers().subList(1, 3).forEach(Node::spawn);
+            awaitCluster(cluster.node("s2"), "production", "second recovery");
+            client.spawn();
+
+            consistently(() -> assertThat(clusterOf(client)).isEqualTo(NO_CLUSTER));
+            assertThat(clusterOf(cluster.node("s2")))
+                    .as("a client cannot stop servers")
+                    .isEqualTo("production");
+        }
+    }
+
+    @Tag("soak")
+    @Test
+    void mistakenRecoveryCanBeReversed() throws Exception {
+        try (Cluster cluster = production(Cluster.of(3).clients(1))) {
+            Node recovered = cluster.node("s1");
+            Node client = cluster.node("c1");
+            List<Node> oldServers = cluster.servers().subList(1, 3);
+            recover(cluster, "mistake");
+            awaitCluster(client, "mistake", "production");
+            oldServers.forEach(Node::spawn);
+            oldServers.forEach(ClusterIdentityIT::awaitSuperseded);
+
+            client.leave();
+            cluster.kill(cluster.servers());
+            recovered.wipe();
+            for (Node server : oldServers) {
+                Files.delete(server.agent().dataDir().resolve("raft/replaced-by"));
+            }
+            cluster.nodes().forEach(Node::spawn);
+
+            eventually().untilAsserted(() -> assertAllUse(cluster.nodes(), "production"));
+        }
+    }
+
+    /** The copy has the node ID, the join addresses and the member list of a production server. */
+    @Tag("soak")
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void recoveryDrillOnADiskCopyLeavesProductionUntouched(boolean isolatedAtFirst)
+            throws Exception {
+        try (Cluster cluster = production(Cluster.of(3).clients(1))) {
+            assumeTrue(cluster.hasNetwork());
+            Node original = cluster.node("s1");
+            List<String> seeds = cluster.servers().stream().map(Node::address).toList();
+            Node drill =
+                    prepareServer(cluster, "s1", cluster.addHost(), Map.of("retry_join", seeds));
+            original.pause();
+            drill.copyDataFrom(original);
+            original.resume();
+            drill.writePeersJson();
+
+            if (isolatedAtFirst) {
+                cluster.isolate(drill);
+                drill.spawn();
+                name(drill, "drill");
+                cluster.heal();
+            } else {
+                drill.spawn();
+                eventually().until(() -> drill.isResponding() || !drill.agent().isAlive());
+            }
+
+            consistently(() -> assertAllUse(cluster.nodes(), "production"));
+            cluster.removeGuest(drill);
+            original.kill();
+            original.restart();
+            name(cluster.node("c1"), "after the drill");
+            eventually().untilAsserted(() -> assertAllUse(cluster.nodes(), "after the drill"));
+        }
+    }
+
+    @Tag("soak")
+    @Test
+    void recoveredServerWithoutTheGossipKeyCannotStopProduction() throws Exception {
+        try (Cluster cluster =
+                production(Cluster.of(3).clients(1).with("encrypt", SharedCluster.KEY))) {
+            Node intruder = cluster.node("s1");
+            List<Node> production = cluster.nodes().subList(1, 4);
+            intruder.kill();
+            Files.deleteIfExists(intruder.agent().dataDir().resolve("serf/local.keyring"));
+            intruder.agent().reconfigure("encrypt", "A".repeat(43) + "=");
+            intruder.writePeersJson();
+            intruder.spawn();
+            name(intruder, "intruder");
+
+            eventually().untilAsserted(() -> assertAllUse(production, "production"));
+            consistently(() -> assertAllUse(production, "production"));
+        }
+    }
+
+    private static Cluster production(Cluster.Plan plan) {
+        Cluster cluster = plan.start();
+        try {
+            name(cluster.node("s1"), "production");
+            eventually().untilAsserted(() -> assertAllUse(cluster.nodes(), "production"));
+            return cluster;
+        } catch (RuntimeException | Error e) {
+            cluster.close();
+            throw e;
+        }
+    }
+
+    /** Kills all servers and recovers s1 alone with {@code peers.json}. */
+    private static void recover(Cluster cluster, String newName) {
+        Node survivor = cluster.node("s1");
+        cluster.kill(cluster.servers());
+        survivor.writePeersJson();
+        survivor.spawn();
+        name(survivor, newName);
+    }
+
+    /** Starts a single-server cluster that is named after its server. */
+    private static Node server(Cluster cluster, String name, String address) {
+        return server(cluster, name, address, Map.of());
+    }
+
+    private static Node server(
+            Cluster cluster, String name, String address, Map<String, Object> settings) {
+        Node server = prepareServer(cluster, name, address, settings);
+        server.restart();
+        name(server, name);
+        return server;
+    }
+
+    private static Node prepareServer(
+            Cluster cluster, String name, String address, Map<String, Object> settings) {
+        var config = new HashMap<>(settings);
+        config.put("server", true);
+        config.put("bootstrap_expect", 1);
+        return cluster.prepareGuest(name, address, config);
+    }
+
+    /** Starts a client agent with an instance of {@code web}, and does not wait for it. */
+    private static Node client(
+            Cluster cluster,
+            String name,
+            String address,
+            Map<String, Object> settings,
+            Node... seeds) {
+        var config = new HashMap<>(settings);
+        config.put("retry_join", List.of(seeds).stream().map(Node::address).toList());
+        config.put("service", Map.of("name", "web"));
+        Node client = cluster.prepareGuest(name, address, config);
+        client.spawn();
+        return client;
+    }
+
+    private static void name(Node agent, String clusterName) {
+        eventually().until(() -> put(agent, "/v1/kv/cluster", clusterName).isOk());
+    }
+
+    /** Returns the name of the cluster that serves the agent's stale reads, such as DNS queries. */
+    private static String clusterOf(Node agent) throws InterruptedException {
+        return clusterOf(agent, "stale");
+    }
+
+    private static String clusterOf(Node agent, String consistency) throws InterruptedException {
+        try {
+            Answer response = get(agent, "/v1/kv/cluster?raw&" + consistency);
+            return response.status() >= 500 ? NO_CLUSTER : response.text();
+        } catch (IOException notRunning) {
+            return NO_CLUSTER;
+        }
+    }
+
+    /** Waits until the agent uses the expected cluster, and fails if it uses the forbidden one. */
+    private static void awaitCluster(Node agent, String expected, String forbidden) {
+        var seen = new ArrayList<String>();
+        eventually()
+                .until(() -> {
+                    seen.add(clusterOf(agent, "consistent"));
+                    return seen.contains(expected) || seen.contains(forbidden);
+                });
+        assertThat(seen).as("clusters that %s used", agent).doesNotContain(forbidden);
+    }
+
+    private static void awaitSuperseded(Node server) {
+        eventually()
+                .untilAsserted(() -> {
+                    assertThat(server.agent().log())
+                            .contains("replaced by a recovery with peers.json");
+                    assertThat(clusterOf(server)).isNotEqualTo("production");
+                });
+        assertThat(server.agent().dataDir().resolve("db")).isNotEmptyDirectory();
+    }
+
+    private static void assertAllUse(List<Node> agents, String clusterName)
+            throws InterruptedException {
+        for (Node agent : agents) {
+            assertThat(clusterOf(agent, "consistent"))
+                    .as("consistent read on %s", agent)
+                    .isEqualTo(clusterName);
+            assertThat(clusterOf(agent)).as("stale read on %s", agent).isEqualTo(clusterName);
+        }
+    }
+
+    private static void assertReportsTwoClusters(Node agent) {
+        Launcher.Result status = agent.cli("status");
+        assertThat(status.all()).contains("stray", "registry leave");
+        assertThat(status.exit()).as(status.all()).isEqualTo(STATUS_CRITICAL);
+    }
+
+    /** Returns whether a new session acquires the lock. */
+    private static boolean tryLock(Node agent) throws Exception {
+        Answer created = put(agent, "/v1/session/create", "{\"NodeChecks\": []}");
+        assertThat(created.status()).as(created.text()).isEqualTo(200);
+        String session = JSON.readTree(created.body()).get("ID").asText();
+        return JSON.readTree(put(agent, "/v1/kv/lock?acquire=" + session, "").body()).asBoolean();
+    }
+
+    private static List<String> aliveMembers(Node agent) throws Exception {
+        return JSON.readTree(get(agent, "/v1/agent/members").body())
+                .valueStream()
+                .filter(member -> member.get("Status").asInt() == 1)
+                .map(member -> member.get("Name").asText())
+                .toList();
+    }
+
+    private static List<JsonNode> webInstances(Node agent) throws Exception {
+        return JSON.readTree(get(agent, "/v1/catalog/service/web").body()).valueStream().toList();
+    }
+
+    private static void join(Node agent, Node target) {
+        run(agent, "join", target.address());
+    }
+
+    private static void run(Node agent, String... command) {
+        Launcher.Result result = agent.cli(command);
+        assertThat(result.exit()).as(result.all()).isZero();
+    }
+
+    private static Answer get(Node agent, String path) throws IOException, InterruptedException {
+        return agent.client().get(path, REQUEST_TIMEOUT);
+    }
+
+    private static Answer put(Node agent, String path, String body)
+            throws IOException, InterruptedException {
+        return agent.client().put(path, body.getBytes(UTF_8), REQUEST_TIMEOUT);
+    }
+
+    private static ConditionFactory eventually() {
+        return await().atMost(TIMEOUT)
+                .pollDelay(Duration.ZERO)
+                .pollInterval(Duration.ofMillis(200))
+                .ignoreExceptionsInstanceOf(IOException.class);
+    }
+
+    /** Repeats the assertions for {@link #OBSERVATION} and fails at the first violation. */
+    private static void consistently(ThrowingRunnable assertions) {
+        await().during(OBSERVATION)
+                .atMost(TIMEOUT)
+                .pollInterval(Duration.ofMillis(500))
+                .until(() -> {
+                    try {
+                        assertions.run();
+                    } catch (Throwable violation) {
+                        throw new IllegalStateException(violation);
+                    }
+                    return true;
+                });
+    }
+}
