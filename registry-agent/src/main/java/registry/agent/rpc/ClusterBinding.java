@@ -157,7 +157,7 @@ public final class ClusterBinding implements AutoCloseable {
                     // The time spent idle does not count as silence of the agent's own servers.
                     selector.ownServersAreAlive(System.nanoTime());
                 }
-                wasSettled = update();
+                wasSettled = updateOrLog();
                 if (wasSettled) {
                     changed.acquire();
                 } else {
@@ -167,6 +167,15 @@ public final class ClusterBinding implements AutoCloseable {
             }
         } catch (InterruptedException closed) {
             monitor.close();
+        }
+    }
+
+    private boolean updateOrLog() {
+        try {
+            return update();
+        } catch (RuntimeException e) {
+            log.error("failed to select a cluster", e);
+            return false;
         }
     }
 
@@ -204,6 +213,12 @@ public final class ClusterBinding implements AutoCloseable {
     /** Clears the stored cluster ID, so that the next start selects a cluster again. Blocks. */
     public void forget() {
         thread.interrupt();
+        try {
+            thread.join();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+
         fileWriter.execute(() -> write(Selection.NONE));
         fileWriter.close();
     }
