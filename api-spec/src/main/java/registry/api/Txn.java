@@ -32,12 +32,21 @@ public record Txn(List<Op> ops) {
                 Set.of("set", "cas", "lock", "unlock", "delete", "delete-tree", "delete-cas");
         private static final Set<String> WRITES = Set.of("set", "cas", "delete", "delete-cas");
 
-        /** One with an unknown verb doesn't. */
+        /**
+         * Returns whether the operation has a known write verb. If several fields are set, only the
+         * first one is authorized and executed, so only that one counts.
+         */
         boolean writes() {
-            return kv != null && KV_WRITES.contains(kv.verb)
-                    || node != null && WRITES.contains(node.verb)
-                    || service != null && WRITES.contains(service.verb)
-                    || check != null && WRITES.contains(check.verb);
+            if (kv != null) {
+                return KV_WRITES.contains(kv.verb);
+            }
+            if (node != null) {
+                return WRITES.contains(node.verb);
+            }
+            if (service != null) {
+                return WRITES.contains(service.verb);
+            }
+            return check != null && WRITES.contains(check.verb);
         }
     }
 

@@ -31,6 +31,12 @@ final class Browser implements AutoCloseable {
     /** A name of somebody else's domain that leads to this machine. */
     static final String REBOUND = "rebound.example";
 
+    /**
+     * A name that leads to this machine and that the agent accepts from programs, but not from
+     * browsers.
+     */
+    static final String REBOUND_PRIVATE = "rebound.internal";
+
     private static final Duration PATIENCE = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -65,7 +71,7 @@ final class Browser implements AutoCloseable {
                                 "--disable-component-update",
                                 "--no-first-run",
                                 "--disable-dev-shm-usage",
-                                "--host-resolver-rules=MAP " + REBOUND + " 127.0.0.1",
+                                "--host-resolver-rules=MAP rebound.* 127.0.0.1",
                                 "--remote-debugging-port=0",
                                 "--user-data-dir=" + folder,
                                 "about:blank")

@@ -1,5 +1,7 @@
 package registry.it;
 
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -334,21 +336,51 @@ final class UiIT {
      * The page of another site asks its own origin again after its name was made to point here: its
      * requests then have no header by which browsers tell origins.
      */
+    @ParameterizedTest
+    @ValueSource(strings = {Browser.REBOUND, Browser.REBOUND_PRIVATE})
+    void rebindingPageCanNeitherReadNorWrite(String host) throws Exception {
+        put("/v1/kv/secret", "hunter2");
+        assertRebindingFails(host, agent);
+    }
+
+    /** The policy {@code warn} accepts any secret, and the default token would allow everything. */
     @Test
-    void aPageWhoseNameWasPointedHereReadsNothing() throws Exception {
+    void rebindingPageIsNotExemptedByInventedToken() throws Exception {
+        var acl =
+                Map.of(
+                        "enabled",
+                        true,
+                        "default_policy",
+                        "warn",
+                        "tokens",
+                        Map.of("initial_management", "root", "default", "root"));
+        try (LauncherProcess withAcls = LauncherProcess.agent().with("acl", acl).start()) {
+            assertRebindingFails(Browser.REBOUND, withAcls);
+        }
+    }
+
+    private static void assertRebindingFails(String host, LauncherProcess target) throws Exception {
         String page =
                 """
                 <script>
-                const paths = ['/v1/kv/secret?raw', '/v1/agent/self', '/ui/', '/v1/none'];
-                Promise.all(paths.map(path => fetch(path).then(answer => answer.status)))
-                        .then(all => document.body.innerText = all.join());
+                const disguises = [
+                  {},
+                  {'User-Agent': 'Mozilla/5.0 (Windows NT 10.0; en-US) PowerShell/7.4.6', 'Accept-Language': ''},
+                  {'X-Consul-Token': 'invented'},
+                  {'X-Consul-Token': 'anonymous'},
+                  {'Authorization': 'Bearer invented', 'X-Forwarded-Host': 'localhost'}];
+                const paths = ['/v1/kv/secret?raw', '/v1/kv/secret?token=x', '/v1/agent/self', '/ui/', '/v1/none'];
+                const requests = disguises.flatMap(headers => [
+                  ...paths.map(path => fetch(path, {headers})),
+                  fetch('/v1/kv/secret', {method: 'PUT', body: 'changed', headers})]);
+                Promise.all(requests).then(all => document.body.innerText =
+                  location.port + ': [' + [...new Set(all.map(response => response.status))] + ']');
                 </script>\
                 """;
-        put("/v1/kv/secret", "hunter2");
         try (var name = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
-            Thread.startVirtualThread(() -> lead(name, page));
-            browser.open("http://" + Browser.REBOUND + ":" + name.getLocalPort());
-            browser.awaitText("body", "403,403,403,403");
+            Thread.startVirtualThread(() -> lead(name, page, target.httpPort()));
+            browser.open("http://" + host + ":" + name.getLocalPort());
+            browser.awaitText("body", name.getLocalPort() + ": [403]");
         }
     }
 
@@ -356,7 +388,7 @@ final class UiIT {
      * Answers the first who comes, and connects all others with the agent, as a changed address in
      * DNS does.
      */
-    private static void lead(ServerSocket name, String page) {
+    private static void lead(ServerSocket name, String page, int agentPort) {
         try {
             try (Socket first = name.accept()) {
                 first.getInputStream().read(new byte[8192]);
@@ -366,7 +398,7 @@ final class UiIT {
             }
             while (true) {
                 Socket browser = name.accept();
-                var there = new Socket(InetAddress.getLoopbackAddress(), agent.httpPort());
+                var there = new Socket(InetAddress.getLoopbackAddress(), agentPort);
                 Thread.startVirtualThread(() -> copy(browser, there));
                 Thread.startVirtualThread(() -> copy(there, browser));
             }

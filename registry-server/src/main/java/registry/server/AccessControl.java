@@ -83,11 +83,17 @@ final class AccessControl implements ReadAccess {
 
     /** Tables that are not named here are empty for a caller without all rights. */
     @Override
-    public State visible(State state, Authorizer caller, ServerRequest request) {
-        if (caller.rules().equals(Rules.ALL) || handlers.is(Trait.WHOLE, request)) {
+    public State visible(State state, Authorizer caller, ServerRequest request, Runnable onRow) {
+        if (caller.rules().equals(Rules.ALL)) {
             return state;
         }
-        var shown = new Shown(state, new HashMap<>());
+        if (handlers.is(Trait.WHOLE, request)) {
+            // Nothing is hidden, but the keys that a transaction examines are counted.
+            var all = new Shown(state, new HashMap<>(state.tables()), onRow);
+            all.only(KvTable.PAIRS, row -> true);
+            return all.toState(state.indexes());
+        }
+        var shown = new Shown(state, new HashMap<>(), onRow);
         shown.only(CatalogTable.NODES, row -> sees(caller, row.node(), ""));
         boolean namesOnly =
                 request.method().equals("GET /v1/catalog/services")
@@ -105,12 +111,7 @@ final class AccessControl implements ReadAccess {
                 row -> caller.allows(Right.read(Resource.SESSION, row.session().node())));
         // Whoever knows a query may run it. Its endpoint decides who sees it.
         shown.only(QueryTable.QUERIES, row -> true);
-        return new State(
-                state.base(),
-                state.index(),
-                state.time(),
-                HashTreePMap.from(shown.tables()),
-                indexes(state, caller, request));
+        return shown.toState(indexes(state, caller, request));
     }
 
     /**
@@ -153,9 +154,20 @@ final class AccessControl implements ReadAccess {
         return seen ? state.indexes() : state.indexes().minus(IndexKeys.service(name));
     }
 
-    private record Shown(State state, Map<TableDef<?>, Table<?>> tables) {
+    private record Shown(State state, Map<TableDef<?>, Table<?>> tables, Runnable onRow) {
         <R> void only(TableDef<R> def, Predicate<R> seen) {
-            tables.put(def, state.table(def).only(seen));
+            tables.put(
+                    def,
+                    state.table(def)
+                            .only(row -> {
+                                onRow.run();
+                                return seen.test(row);
+                            }));
+        }
+
+        State toState(PSortedMap<String, Long> indexes) {
+            return new State(
+                    state.base(), state.index(), state.time(), HashTreePMap.from(tables), indexes);
         }
     }
 

@@ -1,5 +1,7 @@
 package registry.server;
 
+import registry.api.KvWrite;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -338,6 +340,80 @@ class PermissionsTest {
             Case unknown = writes("PUT /v1/session/destroy/", ID, "");
             assertThat(CurrentToken.as("", () -> unknown.ask().apply(test))).isEqualTo("true");
             assertThat(lastIndex(test)).isEqualTo(before + 1);
+        }
+    }
+
+    /**
+     * Sends every body to every write route, with and without a name, as a caller that may only
+     * read.
+     */
+    @Test
+    void callerWithoutWritePermissionCannotAppendToLog() {
+        String readOnly = ALL.replace("write", "read");
+        String get = "\"KV\":{\"Verb\":\"get-or-empty\",\"Key\":\"app/a\",\"Value\":\"eA==\"}";
+        String setNode =
+                "\"Node\":{\"Verb\":\"set\",\"Node\":{\"Node\":\"node1\",\"Address\":\"x\"}}";
+        List<String> bodies =
+                List.of(
+                        "",
+                        "{}",
+                        "{\"Ops\":[]}",
+                        "{\"Ops\":[{}]}",
+                        "{\"Ops\":[{" + get + "}]}",
+                        "{\"Ops\":[{" + get + "," + setNode + "}]}",
+                        "{\"Ops\":[{\"KV\":{\"Verb\":\"unknown\",\"Key\":\"a\"}}]}",
+                        "{\"Node\":\"node1\",\"SkipNodeUpdate\":true}",
+                        "{\"Node\":\"node1\",\"ID\":\"" + ID + "\",\"Address\":\"127.0.0.1\"}",
+                        "{\"Node\":\"absent\",\"ServiceID\":\"absent\"}");
+        try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
+            CurrentToken.as(ALL, () -> fill(test));
+            var appended = new ArrayList<String>();
+            long index = lastIndex(test);
+            for (String method : test.server.handlers().names()) {
+                for (String name : List.of("", ID, session, query)) {
+                    for (String body : bodies) {
+                        var _ =
+                                catchThrowable(() ->
+                                        CurrentToken.as(
+                                                readOnly,
+                                                () ->
+                                                        writes(method, name, body)
+                                                                .ask()
+                                                                .apply(test)));
+                    }
+                }
+                long next = lastIndex(test);
+                if (next != index + 1) {
+                    appended.add(method);
+                }
+                index = next;
+            }
+            assertThat(appended).isEmpty();
+        }
+    }
+
+    @Test
+    void transactionReadLimitCountsOnlyVisibleKeys() {
+        String own = "key_prefix \"shared/mine/\" { policy = \"write\" }";
+        String txn =
+                "{\"Ops\":[%1$s,%1$s,{\"KV\":{\"Verb\":\"delete\",\"Key\":\"shared/mine/x\"}}]}";
+        String op = "{\"KV\":{\"Verb\":\"%s\",\"Key\":\"%s\"}}";
+        try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
+            for (String read :
+                    List.of(
+                            op.formatted("get", "shared/secret"),
+                            op.formatted("get-or-empty", "shared/secret"),
+                            op.formatted("get-tree", "shared/s"),
+                            op.formatted("get-tree", "shared/"))) {
+                Case asked = writes(ServerRequest.TXN_APPLY, "", txn.formatted(read));
+                CurrentToken.as(ALL, () -> test.kv(KvWrite.Verb.DELETE, "shared/secret", "", 0, 0));
+                String withoutSecret = CurrentToken.as(own, () -> asked.ask().apply(test));
+                CurrentToken.as(ALL, () -> test.put("shared/secret", "x".repeat(524_200)));
+                assertThat(CurrentToken.as(own, () -> asked.ask().apply(test)))
+                        .isEqualTo(withoutSecret);
+                assertThatThrownBy(() -> CurrentToken.as(ALL, () -> asked.ask().apply(test)))
+                        .hasMessageContaining("at most 1 MB");
+            }
         }
     }
 

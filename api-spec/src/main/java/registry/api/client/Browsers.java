@@ -23,6 +23,11 @@ public final class Browsers {
                 || headers.apply("Sec-Fetch-Site") != null
                 || headers.apply("Accept-Language") != null
                         && headers.apply("Sec-Fetch-Mode") == null
-                || agent != null && agent.startsWith("Mozilla/");
+                || agent != null && agent.startsWith("Mozilla/") && !isPowerShell(agent);
+    }
+
+    /** PowerShell's user agent starts like a browser's, but it sends none of the other headers. */
+    private static boolean isPowerShell(String userAgent) {
+        return userAgent.contains("PowerShell/");
     }
 }

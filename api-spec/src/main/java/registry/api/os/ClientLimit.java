@@ -15,6 +15,8 @@ import registry.api.ApiException;
  */
 public final class ClientLimit {
     private static final long EIGHTH_OF_HEAP = Runtime.getRuntime().maxMemory() / 8;
+    private static final int HALF_OF_CPUS =
+            Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
 
     /** Memory of a read that waits for a change: its request and its thread. */
     private static final int WAITING_READ = 4 << 10;
@@ -38,9 +40,13 @@ public final class ClientLimit {
     /** Large answers of the HTTP API that are being written. */
     public static final ClientLimit HTTP_ANSWERS = quarterEach(16);
 
-    /** Answers that take long to make, while they are made: one client leaves CPUs to others. */
+    /** Expensive reads in progress. One client may use half of the CPUs. */
+    public static final ClientLimit LONG_READS_PER_CLIENT =
+            new ClientLimit(Integer.MAX_VALUE, HALF_OF_CPUS);
+
+    /** Expensive reads in progress, in total and for all clients of one agent. */
     public static final ClientLimit LONG_READS =
-            quarterEach(4 * Math.max(1, Runtime.getRuntime().availableProcessors() / 2));
+            new ClientLimit(4L * HALF_OF_CPUS, 2L * HALF_OF_CPUS);
 
     /**
      * Reads on port 8300 that wait for a change. A client may be an agent with all its
@@ -147,7 +153,7 @@ public final class ClientLimit {
 
     private @Nullable Permit take(Object client, long amount, long nanos)
             throws InterruptedException {
-        Object key = client instanceof InetAddress peer ? ClientNetwork.of(peer) : client;
+        Object key = ClientNetwork.key(client);
         int wanted = (int) Math.min(amount, each);
         long end = System.nanoTime() + nanos;
         Share share = shares.compute(key, (_, known) -> enter(known));

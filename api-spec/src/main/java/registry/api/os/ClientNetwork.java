@@ -27,4 +27,11 @@ public final class ClientNetwork {
             throw new IllegalStateException(e); // only for a wrong length
         }
     }
+
+    /**
+     * Returns the key that identifies a client: the network of an address, or else the argument.
+     */
+    static Object key(Object client) {
+        return client instanceof InetAddress address ? of(address) : client;
+    }
 }

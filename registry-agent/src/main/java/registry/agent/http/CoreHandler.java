@@ -1,5 +1,6 @@
 package registry.agent.http;
 
+import java.util.function.Supplier;
 import java.time.Duration;
 import org.eclipse.jetty.server.Handler;
 import org.eclipse.jetty.server.Request;
@@ -12,7 +13,11 @@ import registry.agent.http.Routing.Routed;
 import registry.api.json.GoDuration;
 import registry.server.rpc.Answer;
 
-/** The first handler of every request: refuses it by its head, or begins an {@link Exchange}. */
+/**
+ * The first handler of every request. It rejects the request based on its headers, or starts an
+ * {@link Exchange}. It runs on a selector thread that serves many connections, so it must not
+ * block.
+ */
 final class CoreHandler extends Handler.Abstract {
     private static final Logger LOG = LoggerFactory.getLogger(CoreHandler.class);
 
@@ -20,16 +25,8 @@ final class CoreHandler extends Handler.Abstract {
     private final ClientConnections connections;
     private final Exchange.Services services;
 
-    /**
-     * @param type whether requests come on a selector's thread, which serves many connections, so
-     *     that nothing here may wait, or each on a virtual thread
-     */
-    CoreHandler(
-            InvocationType type,
-            RequestRouter router,
-            ClientConnections connections,
-            Exchange.Services services) {
-        super(type);
+    CoreHandler(RequestRouter router, ClientConnections connections, Exchange.Services services) {
+        super(InvocationType.NON_BLOCKING);
         this.router = router;
         this.connections = connections;
         this.services = services;
@@ -65,10 +62,26 @@ final class CoreHandler extends Handler.Abstract {
             services.writer().send(request, response, callback, refusal);
             return true;
         }
-        switch (router.route(request)) {
+        dispatch(router.route(request), request, response, callback);
+        return true;
+    }
+
+    private void dispatch(Routing routing, Request request, Response response, Callback callback) {
+        switch (routing) {
+            case Routing.Deferred(Supplier<Routing> lookup) ->
+                    services.execute(
+                            request,
+                            () -> {
+                                try {
+                                    dispatch(lookup.get(), request, response, callback);
+                                } catch (RuntimeException e) {
+                                    Response.writeError(request, response, callback, e);
+                                }
+                            });
             case Refused(Answer answer) when BodyReader.hasBody(request) ->
-                    services.virtualThreads()
-                            .execute(() -> {
+                    services.execute(
+                            request,
+                            () -> {
                                 boolean stays = BodyReader.skip(request);
                                 services.writer()
                                         .send(
@@ -86,6 +99,5 @@ final class CoreHandler extends Handler.Abstract {
                 new Exchange(services, request, response, callback, routed).start();
             }
         }
-        return true;
     }
 }

@@ -46,37 +46,40 @@ final class Guards {
     }
 
     /**
-     * Why a request is refused for the name by which it asks, or for the page that sends it; null
-     * when it is not. A page of another site must not write, and must not read by a name of its own
-     * that it lets point here (DNS rebinding). Its requests look like any program's then, so on
-     * this machine {@code Host} decides alone. Elsewhere programs may use any name, see {@link
-     * Browsers}.
+     * Returns why the {@code Host} header of a request is rejected, or null if it is accepted.
+     *
+     * <p>In a DNS rebinding attack, a web page points its own domain name at the agent. The browser
+     * then treats the agent as the page's origin, and only {@code Host} reveals the attack. The
+     * check applies to all clients on loopback addresses, and elsewhere only to {@linkplain
+     * Browsers browsers}.
      *
      * @param client null on a UNIX socket, which no page can reach
      */
     @Nullable String hostFault(
-            boolean write, @Nullable InetAddress client, UnaryOperator<@Nullable String> headers) {
-        String host = Objects.requireNonNullElse(headers.apply("Host"), "localhost");
+            @Nullable InetAddress client, UnaryOperator<@Nullable String> headers) {
+        String host = hostOf(headers);
         boolean known =
                 hosts.isOwn(host)
                         || !Browsers.sent(headers)
                                 && (client == null
                                         || !client.isLoopbackAddress()
                                         || HostNames.isPrivate(host));
-        if (!known) {
-            return "Host \"" + host + "\" is no name of this agent, see http_config.allowed_hosts";
-        }
-        if (write && isForeign(headers, host)) {
-            return "A page of another site may not change anything";
-        }
-        return null;
+        return known
+                ? null
+                : "Host \"" + host + "\" is no name of this agent, see http_config.allowed_hosts";
     }
 
-    private boolean isForeign(UnaryOperator<@Nullable String> headers, String host) {
+    private static String hostOf(UnaryOperator<@Nullable String> headers) {
+        return Objects.requireNonNullElse(headers.apply("Host"), "localhost");
+    }
+
+    /** Returns whether a browser sent the request for a page of another, untrusted origin. */
+    boolean isCrossSite(UnaryOperator<@Nullable String> headers) {
         String origin = headers.apply("Origin");
         String site = headers.apply("Sec-Fetch-Site");
         if (origin != null) {
-            return !origin.equals(trustedOrigin) && !host.equalsIgnoreCase(authorityOf(origin));
+            return !origin.equals(trustedOrigin)
+                    && !hostOf(headers).equalsIgnoreCase(authorityOf(origin));
         }
         return site != null && !site.equals("same-origin") && !site.equals("none");
     }

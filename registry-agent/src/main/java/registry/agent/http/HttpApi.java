@@ -15,7 +15,6 @@ import org.eclipse.jetty.server.Request;
 import org.eclipse.jetty.server.Response;
 import org.eclipse.jetty.server.Server;
 import org.eclipse.jetty.util.Callback;
-import org.eclipse.jetty.util.thread.Invocable.InvocationType;
 import org.eclipse.jetty.util.thread.QueuedThreadPool;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -85,9 +84,7 @@ public final class HttpApi implements AutoCloseable {
                         new JavalinRoutes(jetty, routes),
                         writer,
                         live);
-        // A server answers most reads from memory, which costs less than another thread.
-        var type = config.node().server() ? InvocationType.NON_BLOCKING : InvocationType.BLOCKING;
-        jetty.setHandler(new CoreHandler(type, router, connections, services));
+        jetty.setHandler(new CoreHandler(router, connections, services));
         listeners = new HttpListeners(jetty, config, connections);
     }
 

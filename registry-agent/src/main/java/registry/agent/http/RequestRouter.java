@@ -96,9 +96,37 @@ final class RequestRouter {
             }
             return isPrintable ? redirect(head, UrlText.clean(path)) : new Refused(UNPRINTABLE);
         }
-        String fault = guards.hostFault(head.isWrite(), head.client, head.headers);
-        if (fault != null) {
-            return new Refused(Answer.text(403, fault));
+        String hostFault = guards.hostFault(head.client, head.headers);
+        if (hostFault == null) {
+            return route(head, path);
+        }
+        // A page that rebinds its name does not know a token, so a valid token exempts the request.
+        var rejected = new Refused(Answer.text(403, hostFault));
+        String secret = tokens.isOn() ? sentToken(head) : "";
+        return secret.isEmpty()
+                ? rejected
+                : new Routing.Deferred(() -> {
+                    try {
+                        return tokens.authenticates(secret) ? route(head, path) : rejected;
+                    } catch (ApiException e) {
+                        return new Refused(Answer.of(e));
+                    }
+                });
+    }
+
+    /** Returns the secret that a request carries, or an empty string if its query is malformed. */
+    private static String sentToken(Head head) {
+        try {
+            QueryString query = QueryString.parse(head.query);
+            return query == null ? "" : TokenRights.sent(query, head.headers);
+        } catch (ApiException tooManyParameters) {
+            return "";
+        }
+    }
+
+    private Routing route(Head head, String path) {
+        if (head.isWrite() && guards.isCrossSite(head.headers)) {
+            return new Refused(Answer.text(403, "A page of another site may not change anything"));
         }
         RouteTable.Resource resource = routes.find(path);
         if (resource == null) {

@@ -1,5 +1,6 @@
 package registry.agent.http;
 
+import java.util.function.Supplier;
 import java.util.Objects;
 import registry.agent.http.route.Request;
 import registry.agent.http.route.Route;
@@ -9,6 +10,9 @@ import registry.server.rpc.Answer;
 sealed interface Routing {
     /** It is answered without reading its body. */
     record Refused(Answer answer) implements Routing {}
+
+    /** The outcome depends on a lookup that may block, such as that of the request's token. */
+    record Deferred(Supplier<Routing> lookup) implements Routing {}
 
     /** It belongs to a route; its body is still to be read. */
     record Routed(Route route, Request request) implements Routing {

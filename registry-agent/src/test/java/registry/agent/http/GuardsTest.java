@@ -27,7 +27,7 @@ class GuardsTest {
 
     private boolean reads(String host, InetAddress client, String agent) {
         var headers = Map.of("Host", host, "User-Agent", agent);
-        return guards.hostFault(false, client, headers::get) == null;
+        return guards.hostFault(client, headers::get) == null;
     }
 
     @ParameterizedTest
@@ -85,9 +85,9 @@ class GuardsTest {
     @Test
     void browsersAreKnownByWhatAPageCannotLeaveOut() {
         var page = new HashMap<>(Map.of("Host", "rebound.example", "Accept-Language", ""));
-        assertThat(guards.hostFault(false, ELSEWHERE, page::get)).isNotNull();
+        assertThat(guards.hostFault(ELSEWHERE, page::get)).isNotNull();
         page.put("Sec-Fetch-Mode", "cors");
-        assertThat(guards.hostFault(false, ELSEWHERE, page::get)).as("fetch of Node").isNull();
+        assertThat(guards.hostFault(ELSEWHERE, page::get)).as("fetch of Node").isNull();
     }
 
     /**
@@ -106,6 +106,21 @@ class GuardsTest {
         assertThat(reads(host, HERE, BROWSER)).isFalse();
     }
 
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "Mozilla/5.0 (Windows NT; Windows NT 10.0; en-US) WindowsPowerShell/5.1.20348.2849",
+                "Mozilla/5.0 (Windows NT 10.0; Microsoft Windows 10.0.20348; en-US) PowerShell/7.4.6"
+            })
+    void treatsPowerShellLikeOtherPrograms(String userAgent) {
+        assertThat(reads("consul:8500", HERE, userAgent)).isTrue();
+        assertThat(reads("consul.example.com", ELSEWHERE, userAgent)).isTrue();
+        assertThat(reads("rebound.example", HERE, userAgent)).isFalse();
+        var spoofingPage =
+                Map.of("Host", "consul", "User-Agent", userAgent, "Accept-Language", "en");
+        assertThat(guards.hostFault(HERE, spoofingPage::get)).isNotNull();
+    }
+
     @Test
     void namesOfTheMachineAreItsOwn() throws IOException {
         String name = Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
@@ -115,7 +130,7 @@ class GuardsTest {
     @Test
     void whatAPageSaysOfItsHostCountsForNothing() {
         var headers = Map.of("Host", "rebound.example", "X-Forwarded-Host", "localhost");
-        assertThat(guards.hostFault(false, HERE, headers::get))
+        assertThat(guards.hostFault(HERE, headers::get))
                 .isEqualTo(
                         "Host \"rebound.example\" is no name of this agent, see http_config.allowed_hosts");
     }

@@ -1,5 +1,6 @@
 package registry.agent.http;
 
+import java.util.Collections;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -129,6 +130,23 @@ class LimitsTest {
         assertThat(api.send("GET", "/v1/kv/x", "Cookie: session=" + large).status()).isEqualTo(404);
         assertThat(api.send("GET", "/v1/kv/x", "Cookie: " + large + large).status()).isEqualTo(431);
         assertThat(api.send("GET", "/v1/kv/" + "k".repeat(8_000)).status()).isEqualTo(404);
+    }
+
+    @Test
+    void rejectsRequestWithTooManyHeaderFields() throws IOException {
+        String[] allowed = Collections.nCopies(255, "X: y").toArray(String[]::new);
+        try (Wire wire = api.wire()) {
+            for (int i = 0; i < 2; i++) {
+                wire.request("GET", "/v1/kv/x", null, allowed);
+                assertThat(wire.response().status()).isEqualTo(404);
+            }
+            wire.request(
+                    "GET",
+                    "/v1/kv/x",
+                    null,
+                    Collections.nCopies(256, "X: y").toArray(String[]::new));
+            assertThat(wire.response().status()).isEqualTo(431);
+        }
     }
 
     @Test

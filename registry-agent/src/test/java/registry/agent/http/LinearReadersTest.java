@@ -168,7 +168,8 @@ class LinearReadersTest {
 
     private static void header(String text) {
         Answer.isAccepted(text, "gzip");
-        GUARDS.hostFault(true, InetAddress.getLoopbackAddress(), name -> text);
+        GUARDS.hostFault(InetAddress.getLoopbackAddress(), name -> text);
+        GUARDS.isCrossSite(name -> text);
     }
 
     private static void answer(String text) throws IOException {

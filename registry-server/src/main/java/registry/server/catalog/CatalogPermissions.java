@@ -27,7 +27,9 @@ public final class CatalogPermissions {
      */
     static void register(State state, Authorizer caller, CatalogRegistration r) {
         Node node = CatalogTable.node(state, r.node());
-        if (node == null || !r.skipNodeUpdate() && changes(node, r)) {
+        // Without this case, re-registering an unchanged node would need no permission at all.
+        boolean onlyNode = r.service() == null && r.checks().isEmpty();
+        if (node == null || onlyNode || !r.skipNodeUpdate() && changes(node, r)) {
             putNode(state, caller, r.id(), r.node());
         }
         NodeService service = r.service();

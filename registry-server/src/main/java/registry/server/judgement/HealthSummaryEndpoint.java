@@ -117,17 +117,21 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
 
     private Judgement shared(State state, Authorizer caller, String wanted) {
         var asked = new Asked(caller.rules(), wanted);
+        Made last;
         synchronized (made) {
-            Made last = made.get(asked);
-            Instant now = clock.instant();
-            if (last == null
-                    || last.index() < state.index()
-                    || last.time().isBefore(now.minus(SHARED))) {
-                last = new Made(state.index(), now, judge(state, caller, wanted));
+            last = made.get(asked);
+        }
+        Instant now = clock.instant();
+        if (last == null
+                || last.index() < state.index()
+                || last.time().isBefore(now.minus(SHARED))) {
+            // Computed outside the lock, so that one client cannot make others wait.
+            last = new Made(state.index(), now, judge(state, caller, wanted));
+            synchronized (made) {
                 made.put(asked, last);
             }
-            return last.judgement();
         }
+        return last.judgement();
     }
 
     private Judgement judge(State state, Authorizer caller, String wanted) {

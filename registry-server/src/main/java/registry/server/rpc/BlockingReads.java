@@ -12,7 +12,6 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
-import registry.api.os.ClientLimit;
 import registry.server.acl.Authorizer;
 import registry.server.acl.Rules;
 import registry.server.acl.TokenResolver;
@@ -96,7 +95,7 @@ public final class BlockingReads implements AutoCloseable {
 
     /** See {@link ServerClient#read}. */
     public Answer read(ServerRequest request) throws InterruptedException {
-        ReadPlan readPlan = features.apply(request);
+        ReadPlan readPlan = plan(request);
         if (request.consistency() == Consistency.CONSISTENT) {
             verify();
         }
@@ -104,6 +103,29 @@ public final class BlockingReads implements AutoCloseable {
             awaitChange(request, readPlan);
         }
         return inOnePiece(request, reply(request, readPlan));
+    }
+
+    /**
+     * Prepares a read. The regular expressions of a filter can take megabytes and tens of
+     * milliseconds to compile, so compiling a filter counts as expensive, and the result is not
+     * retained while the read waits.
+     */
+    private ReadPlan plan(ServerRequest request) {
+        if (!request.has("filter")) {
+            return features.apply(request);
+        }
+        ReadPlan validated =
+                ReadThrottle.run(
+                        request,
+                        throttle -> {
+                            throttle.markExpensive();
+                            return features.apply(request);
+                        });
+        return new ReadPlan(
+                validated.watches(),
+                validated.index(),
+                (state, caller) -> features.apply(request).answer().answer(state, caller),
+                validated.cached());
     }
 
     /** See {@link ServerClient#readNow}. */
@@ -119,10 +141,13 @@ public final class BlockingReads implements AutoCloseable {
                     || !isKey && !wasShort(request, access.caller(store.current(), request))) {
                 return null;
             }
-            var view = new View(request, features.apply(request));
-            Answer kept = view.kept();
-            Answer reply = view.known(kept == null ? view.made() : kept);
-            return reply.content() == null || request.streamed() ? reply : null;
+            Answer reply =
+                    ReadThrottle.runIfCheap(throttle -> {
+                        var view = new View(request, features.apply(request), throttle);
+                        Answer kept = view.kept();
+                        return view.known(kept == null ? view.made() : kept);
+                    });
+            return reply != null && (reply.content() == null || request.streamed()) ? reply : null;
         } catch (RuntimeException e) {
             return null; // Whoever reads again meets the same error.
         }
@@ -197,7 +222,8 @@ public final class BlockingReads implements AutoCloseable {
             return true;
         }
         try {
-            var view = new View(request, readPlan);
+            View view =
+                    ReadThrottle.run(request, throttle -> new View(request, readPlan, throttle));
             return !view.caller.rules().equals(rules)
                     || Long.compareUnsigned(view.index, request.minIndex()) > 0;
         } catch (ApiException e) {
@@ -243,9 +269,16 @@ public final class BlockingReads implements AutoCloseable {
             throw ApiException.noLeader();
         }
         try {
-            var view = new View(request, readPlan);
-            return view.known(view.answer());
+            return ReadThrottle.run(
+                    request,
+                    throttle -> {
+                        var view = new View(request, readPlan, throttle);
+                        return view.known(view.answer());
+                    });
         } catch (ApiException e) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
             throw e;
         } catch (RuntimeException e) {
             log.error("answering failed: method={} name={}", request.method(), request.name(), e);
@@ -257,12 +290,14 @@ public final class BlockingReads implements AutoCloseable {
     private final class View {
         private final ServerRequest request;
         private final ReadPlan readPlan;
+        private final ReadThrottle throttle;
         private final long ageMillis;
         private final State state;
         private final Authorizer caller;
         private final long index;
 
-        View(ServerRequest request, ReadPlan readPlan) {
+        View(ServerRequest request, ReadPlan readPlan, ReadThrottle throttle) {
+            this.throttle = throttle;
             this.request = request;
             this.readPlan = readPlan;
             // Read the age first: a later age could describe a newer state.
@@ -276,11 +311,11 @@ public final class BlockingReads implements AutoCloseable {
 
         /** The rows that the caller may see. They remember whether others were asked for. */
         private State rows() {
-            return access.visible(state, caller, request);
+            return access.visible(state, caller, request, throttle::countRow);
         }
 
         /** The answer as the other callers get it. */
-        Answer answer() throws InterruptedException {
+        Answer answer() {
             if (!readPlan.cached()) {
                 return made();
             }
@@ -288,14 +323,10 @@ public final class BlockingReads implements AutoCloseable {
             if (kept != null) {
                 return kept;
             }
-            if (wasShort(request, caller)) {
-                return made();
+            if (!wasShort(request, caller)) {
+                throttle.markExpensive();
             }
-            try (var _ = ClientLimit.LONG_READS.take(request.client(), 1)) {
-                // Perhaps it was made meanwhile.
-                Answer there = kept();
-                return there == null ? made() : there;
-            }
+            return made();
         }
 
         /** The answer that was given before; a large one is made again while it is written. */

@@ -13,8 +13,12 @@ public interface ReadAccess {
      */
     Authorizer caller(State state, ServerRequest request);
 
-    /** The rows that the answer may hold. */
-    State visible(State state, Authorizer caller, ServerRequest request);
+    /**
+     * Returns the rows that the response may contain.
+     *
+     * @param onRow called for each row that a caller with restricted permissions examines
+     */
+    State visible(State state, Authorizer caller, ServerRequest request, Runnable onRow);
 
     /**
      * Whether the caller is told that rows were left out.

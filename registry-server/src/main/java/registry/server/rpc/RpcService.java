@@ -1,5 +1,7 @@
 package registry.server.rpc;
 
+import registry.api.os.FairScheduler;
+import java.util.concurrent.Executor;
 import java.nio.BufferUnderflowException;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -36,8 +38,10 @@ public final class RpcService implements PeerConnection.Handler {
     private static final int MAX_QUEUE_BYTES = 48 << 20;
     private static final int MAX_CALLS = 4096;
 
-    /** The turns of an agent at large answers, which those that ask it share. */
-    private static final int CLIENTS_OF_AGENT = 16;
+    private static final Executor WRITE_THREADS =
+            task -> Thread.ofVirtual().name("rpc-call").start(task);
+    private static final Executor READ_THREADS =
+            task -> Thread.ofVirtual().name("rpc-read").start(task);
 
     /** Longer answers are sent in pieces, to those that know how to fetch them. */
     private static final int MAX_WHOLE = 32 << 10;
@@ -210,13 +214,15 @@ public final class RpcService implements PeerConnection.Handler {
             throw new ApiException(
                     ApiException.Kind.OVERLOADED, "too many writes are waiting, try again later");
         }
-        Thread.ofVirtual()
-                .name("rpc-call")
-                .start(() -> {
+        ServerRequest wanted = withAgent(request, ask);
+        FairScheduler.REQUESTS.execute(
+                wanted.client(),
+                WRITE_THREADS,
+                () -> {
                     try {
                         // The caller may have gone while this process was frozen.
                         if (request.connection().isOpen()) {
-                            request.reply(answer(ask.request().method(), () -> apply(ask)));
+                            request.reply(answer(wanted.method(), () -> apply(ask, wanted)));
                         }
                     } finally {
                         calls.release();
@@ -224,8 +230,17 @@ public final class RpcService implements PeerConnection.Handler {
                 });
     }
 
-    private byte[] apply(RpcCodec.Ask ask) throws InterruptedException {
-        return RpcCodec.answer(CurrentWrite.as(ask.write(), () -> reply(ask, ask.request())));
+    /** Prefixes the request's client with the agent that sent it, unless a server already has. */
+    private static ServerRequest withAgent(PeerConnection.Request request, RpcCodec.Ask ask) {
+        ServerRequest sent = ask.request();
+        return ask.forwarded()
+                ? sent
+                : sent.askedBy(
+                        request.connection().host() + ReadThrottle.AGENT_SEPARATOR + sent.client());
+    }
+
+    private byte[] apply(RpcCodec.Ask ask, ServerRequest wanted) throws InterruptedException {
+        return RpcCodec.answer(CurrentWrite.as(ask.write(), () -> reply(ask, wanted)));
     }
 
     /** What was sent on is answered here. */
@@ -251,7 +266,7 @@ public final class RpcService implements PeerConnection.Handler {
         }
         var read = new RemoteRead(request, frame, running, permit);
         running.put(frame.id(), read);
-        Thread.ofVirtual().name("rpc-read").start(read);
+        FairScheduler.REQUESTS.execute(read.wanted.client(), READ_THREADS, read);
         if (!request.connection().isOpen()) {
             read.drop();
         }
@@ -308,13 +323,7 @@ public final class RpcService implements PeerConnection.Handler {
             this.permit = permit;
             this.id = frame.id();
             this.running = running;
-            ServerRequest asked = frame.request();
-            // An agent names those that ask it; one that invents names has a few turns, too.
-            int client = Math.floorMod(asked.client().hashCode(), CLIENTS_OF_AGENT);
-            wanted =
-                    frame.forwarded()
-                            ? asked
-                            : asked.askedBy(request.connection().host() + " " + client);
+            wanted = withAgent(request, frame);
             reading = new FutureTask<>(() -> reply(frame, wanted));
         }
 

@@ -1,5 +1,7 @@
 package registry.server.token;
 
+import registry.server.dedup.CurrentWrite;
+import registry.server.dedup.DedupTable;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
@@ -200,6 +202,11 @@ public record AclEndpoint(
         }
         Path resetFile = dataDir.resolve("acl-bootstrap-reset");
         AclOp.Bootstrap op = AclRequests.bootstrap(request, resetFile);
+        // This route needs no token, so a rejected request must not reach the Raft log. A retry of
+        // the successful bootstrap is let through, because the log has its result.
+        if (CurrentWrite.unloggedRetry().flatMap(id -> DedupTable.outcome(state, id)).isEmpty()) {
+            op.requireAllowed(state);
+        }
         var token = (ObjectNode) propose(op);
         if (op.reset() != 0) {
             try {

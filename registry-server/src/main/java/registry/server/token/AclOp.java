@@ -1,5 +1,6 @@
 package registry.server.token;
 
+import registry.server.state.StateView;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -55,9 +56,9 @@ public sealed interface AclOp extends Op {
      * @param reset the index of the last bootstrap, when there may be another one; else 0
      */
     record Bootstrap(AclToken token, long reset) implements AclOp {
-        @Override
-        public String apply(Tx tx) {
-            long last = tx.index(AclTables.BOOTSTRAP);
+        /** Throws an {@link ApiException} if the state does not allow this bootstrap. */
+        void requireAllowed(StateView state) {
+            long last = state.index(AclTables.BOOTSTRAP);
             if (reset != 0 && reset != last) {
                 throw ApiException.refused(
                         "Invalid bootstrap reset index (specified %d, reset index: %d)",
@@ -69,6 +70,11 @@ public sealed interface AclOp extends Op {
                         "Permission denied: ACL bootstrap no longer allowed (reset index: %d)"
                                 .formatted(last));
             }
+        }
+
+        @Override
+        public String apply(Tx tx) {
+            requireAllowed(tx);
             // A new leader may not have done that yet.
             new Begin(token.createTime(), null).apply(tx);
             String created = new CreateToken(token, 0).apply(tx);

@@ -1,5 +1,6 @@
 package registry.server.txn;
 
+import registry.server.rpc.ReadThrottle;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
@@ -50,7 +51,13 @@ public record TxnEndpoint(
     private static final long ROW_BYTES = 200;
 
     private Answer write(State state, Authorizer caller, ServerRequest request) {
-        TxnResult result = run(state, caller, request.body(), txn -> apply(state, txn));
+        Txn wanted = parse(request.body());
+        if (!wanted.writes()) {
+            // Reads need no permission, so any client could otherwise append to the Raft log.
+            throw ApiException.badRequest(
+                    "transaction has no write operations: send it as " + ServerRequest.TXN_READ);
+        }
+        TxnResult result = run(state, caller, wanted, txn -> apply(state, caller, request, txn));
         return Answer.json(request, result).withStatus(statusOf(result));
     }
 
@@ -60,15 +67,19 @@ public record TxnEndpoint(
         boolean isStale = request.consistency() == Consistency.STALE;
         long contact = isStale ? consensus.lastContactMillis() : 0;
         return ReadPlan.now((state, caller) -> {
-            TxnResult result = run(state, caller, steps, txn -> read(state, txn));
+            TxnResult result = run(state, caller, parse(steps), txn -> read(state, txn));
             return answer(request, result, contact);
         });
     }
 
-    private TxnResult run(
-            State state, Authorizer caller, byte[] json, Function<Txn, TxnResult> transaction) {
+    private Txn parse(byte[] json) {
         Txn txn = GoBody.readInternal(json, Txn.class);
         limits.checkTxn(txn);
+        return txn;
+    }
+
+    private TxnResult run(
+            State state, Authorizer caller, Txn txn, Function<Txn, TxnResult> transaction) {
         return new TxnPermissions(listsKeys).run(state, caller, txn, transaction);
     }
 
@@ -101,7 +112,7 @@ public record TxnEndpoint(
      *
      * @param state the present one, in which they are tried
      */
-    private TxnResult apply(State state, Txn txn) {
+    private TxnResult apply(State state, Authorizer caller, ServerRequest request, Txn txn) {
         var failures = new ArrayList<Failure>();
         Txn complete = complete(txn, failures);
         if (!failures.isEmpty()) {
@@ -109,23 +120,34 @@ public record TxnEndpoint(
         }
         if (txn.ops().stream()
                 .anyMatch(op -> op.kv() != null && op.kv().verb().startsWith("get"))) {
-            requireShort(TxnSteps.run(new Tx(state, state.index(), state.time()), complete));
-        }
-        return (TxnResult) proposer.propose(new TxnOp(complete));
-    }
-
-    /** Whoever has asked gets it in one piece. */
-    private static void requireShort(TxnResult result) {
-        long bytes = 0;
-        for (Row row : result.results() == null ? List.<Row>of() : result.results()) {
-            byte[] value = row.kv() == null ? null : row.kv().value();
-            bytes += ROW_BYTES + (value == null ? 0 : value.length);
-            if (bytes > MAX_READ) {
+            TxnResult trial = TxnSteps.run(new Tx(state, state.index(), state.time()), complete);
+            if (ReadThrottle.run(request, throttle -> readsTooMuch(trial, caller, throttle))) {
                 throw new ApiException(
                         ApiException.Kind.TOO_LARGE,
                         "A transaction that writes may read at most 1 MB, one that only reads as much as it likes");
             }
         }
+        return (TxnResult) proposer.propose(new TxnOp(complete));
+    }
+
+    /**
+     * Returns whether the response, which is built in memory, would exceed {@link #MAX_READ}.
+     * Hidden rows do not count, because the limit would otherwise reveal their existence and size.
+     */
+    private static boolean readsTooMuch(
+            TxnResult result, Authorizer caller, ReadThrottle throttle) {
+        long bytes = 0;
+        for (Row row : result.results() == null ? List.<Row>of() : result.results()) {
+            throttle.countRow();
+            if (TxnPermissions.isVisible(caller, row)) {
+                byte[] value = row.kv() == null ? null : row.kv().value();
+                bytes += ROW_BYTES + (value == null ? 0 : value.length);
+            }
+            if (bytes > MAX_READ) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** Runs steps that only read, all of them in {@code state}. */

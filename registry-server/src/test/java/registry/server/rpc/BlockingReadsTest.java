@@ -1,5 +1,7 @@
 package registry.server.rpc;
 
+import static org.awaitility.Awaitility.await;
+import java.util.concurrent.atomic.AtomicInteger;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -114,6 +116,32 @@ class BlockingReadsTest {
                 threads.submit(() -> slow.read(ServerRequest.now("Test.Read", name, Map.of())));
             }
             try {
+                assertThat(threads.submit(() -> "x")).succeedsWithin(Duration.ofMinutes(1));
+            } finally {
+                busy.set(false);
+            }
+        }
+    }
+
+    /** One address counts as a separate client on each agent through which it sends requests. */
+    @Test
+    void expensiveReadsOfSeveralClientsLeaveCarriersToOthers() {
+        var busy = new AtomicBoolean(true);
+        try (var slow = reads((state, _) -> spin(busy));
+                var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            var started = new AtomicInteger();
+            int clients = Runtime.getRuntime().availableProcessors();
+            for (int n = 0; n < clients; n++) {
+                var read =
+                        ServerRequest.now("Test.Read", "slow", Map.of())
+                                .askedBy("agent" + n + " 10.0.0.1");
+                threads.submit(() -> {
+                    started.incrementAndGet();
+                    return slow.read(read);
+                });
+            }
+            try {
+                await().atMost(Duration.ofMinutes(1)).until(() -> started.get() == clients);
                 assertThat(threads.submit(() -> "x")).succeedsWithin(Duration.ofMinutes(1));
             } finally {
                 busy.set(false);

@@ -11,7 +11,7 @@ public final class OpenAccess implements ReadAccess {
     }
 
     @Override
-    public State visible(State state, Authorizer caller, ServerRequest request) {
+    public State visible(State state, Authorizer caller, ServerRequest request, Runnable onRow) {
         return state;
     }
 

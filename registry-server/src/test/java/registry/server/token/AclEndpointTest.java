@@ -123,6 +123,15 @@ final class AclEndpointTest {
     }
 
     @Test
+    void rejectedBootstrapDoesNotAppendToLog() {
+        await().until(() ->
+                test.text("GET /v1/acl/policies", "", "token=root").contains("read-only"));
+        long before = test.consensus.index();
+        refused("Permission denied: ACL bootstrap no longer allowed", () -> bootstrap(""));
+        assertThat(test.consensus.index()).isEqualTo(before);
+    }
+
+    @Test
     void theResetFileAllowsOneMoreBootstrap() throws IOException {
         Path file = dataDir.resolve("acl-bootstrap-reset");
         Files.writeString(file, "4711\n");

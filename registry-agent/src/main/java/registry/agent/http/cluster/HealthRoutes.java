@@ -29,7 +29,8 @@ record HealthRoutes(ReadHandler reads) {
     private Answer summary(Request request) throws InterruptedException {
         var wanted =
                 ServerRequest.now(ServerRequest.HEALTH_SUMMARY, "", request.query().only("service"))
-                        .withToken(request.token());
+                        .withToken(request.token())
+                        .askedBy(request.clientNetwork());
         ServerClient servers = reads.servers(request);
         String cause = "";
         for (Consistency each : List.of(Consistency.DEFAULT, Consistency.STALE)) {

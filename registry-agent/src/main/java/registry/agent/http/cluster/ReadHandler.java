@@ -100,7 +100,7 @@ final class ReadHandler {
                 route.traits().contains(Trait.BODY_DATACENTER)
                         ? in(GoBody.read(request.body(), ReadHandler::datacenterOf))
                         : servers(request);
-        return servers.read(write.with(request.body()));
+        return servers.read(write.with(request.body()).askedBy(request.clientNetwork()));
     }
 
     private static String datacenterOf(GoBody body) {

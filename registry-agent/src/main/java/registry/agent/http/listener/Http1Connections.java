@@ -1,5 +1,6 @@
 package registry.agent.http.listener;
 
+import org.eclipse.jetty.http.HttpVersion;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.List;
@@ -35,6 +36,9 @@ final class Http1Connections extends HttpConnectionFactory {
     /** Beside letters and digits. Source: RFC 3986, host */
     private static final String IN_HOSTS = "!$%&'()*+,-.:;=[]_~";
 
+    /** A parsed header field takes up to 25 times as much memory as its text. */
+    private static final int MAX_HEADER_FIELDS = 256;
+
     Http1Connections(HttpConfiguration configuration) {
         super(configuration);
     }
@@ -57,8 +61,20 @@ final class Http1Connections extends HttpConnectionFactory {
         protected RequestHandler newRequestHandler() {
             handler =
                     new RequestHandler() {
+                        private int fields;
+
+                        @Override
+                        public void startRequest(String method, String uri, HttpVersion version) {
+                            fields = 0;
+                            super.startRequest(method, uri, version);
+                        }
+
                         @Override
                         public void parsedHeader(HttpField field) {
+                            if (++fields > MAX_HEADER_FIELDS) {
+                                throw new HttpException.RuntimeException(
+                                        HttpStatus.REQUEST_HEADER_FIELDS_TOO_LARGE_431);
+                            }
                             super.parsedHeader(
                                     field.getHeader() == HttpHeader.HOST ? host(field) : field);
                         }

@@ -1,5 +1,8 @@
 package registry.agent.http.listener;
 
+import org.eclipse.jetty.util.VirtualThreads;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.Map;
 import java.io.IOException;
 import java.net.StandardSocketOptions;
 import java.nio.channels.SelectionKey;
@@ -214,6 +217,7 @@ public final class HttpListeners implements AutoCloseable {
      */
     private static final class TcpConnector extends ServerConnector {
         private final @Nullable Executor onTheSpot;
+        private final Map<ManagedSelector, RoundRobinQueue> queues = new ConcurrentHashMap<>();
 
         TcpConnector(Server server, ConnectionFactory... factories) {
             super(server, 1, SELECTORS, factories);
@@ -222,11 +226,13 @@ public final class HttpListeners implements AutoCloseable {
         }
 
         private static void execute(Runnable task, Executor pool) {
-            if (task instanceof HttpConnection idle && idle.isRequestBufferEmpty()) {
-                idle.run();
-            } else {
-                // Pipelined requests must not run on the thread that answered the first one.
+            if (!(task instanceof HttpConnection connection)) {
                 pool.execute(task);
+            } else if (connection.isRequestBufferEmpty()) {
+                connection.run();
+            } else {
+                // Each pipelined request waits for its client's turn.
+                FairEndPoint.of(connection.getEndPoint()).runOnSelector(connection);
             }
         }
 
@@ -244,7 +250,20 @@ public final class HttpListeners implements AutoCloseable {
             channel.setOption(ExtendedSocketOptions.TCP_KEEPIDLE, KEEPALIVE_IDLE_SECONDS);
             channel.setOption(ExtendedSocketOptions.TCP_KEEPINTERVAL, KEEPALIVE_INTERVAL_SECONDS);
             channel.setOption(ExtendedSocketOptions.TCP_KEEPCOUNT, KEEPALIVE_PROBES);
-            return super.newEndPoint(channel, selector, key);
+            var endPoint =
+                    new FairEndPoint(
+                            channel,
+                            selector,
+                            key,
+                            getScheduler(),
+                            queues.computeIfAbsent(selector, TcpConnector::newQueue),
+                            VirtualThreads.getVirtualThreadsExecutor(getServer().getThreadPool()));
+            endPoint.setIdleTimeout(getIdleTimeout());
+            return endPoint;
+        }
+
+        private static RoundRobinQueue newQueue(ManagedSelector selector) {
+            return new RoundRobinQueue(task -> selector.submit(_ -> task.run()));
         }
     }
 }

@@ -158,8 +158,8 @@ public final class TokenRights {
                 : Strings.truncate(secret, RequestLimits.MAX_TOKEN_LENGTH);
     }
 
-    /** The secret that a request came with; empty for none. */
-    static String sent(QueryString query, UnaryOperator<@Nullable String> headers) {
+    /** Returns the secret that a request carries, or an empty string. */
+    public static String sent(QueryString query, UnaryOperator<@Nullable String> headers) {
         String secret = query.first("token");
         if (secret.isEmpty()) {
             secret = orEmpty(headers.apply("X-Consul-Token"));
@@ -266,6 +266,25 @@ public final class TokenRights {
             return;
         }
         onResolved.run();
+    }
+
+    /**
+     * Returns whether a secret belongs to an existing token other than the anonymous token. Blocks.
+     *
+     * @throws ApiException if the servers cannot be asked
+     */
+    public boolean authenticates(String secret) {
+        try {
+            load(secret);
+            String accessor = of(secret).accessor();
+            return !accessor.equals(Authorizer.ANONYMOUS)
+                    && !accessor.equals(Tokens.UNKNOWN_ACCESSOR);
+        } catch (ApiException e) {
+            if (e.kind() == ApiException.Kind.FORBIDDEN) {
+                return false;
+            }
+            throw e;
+        }
     }
 
     private boolean isRecovery(String secret) {

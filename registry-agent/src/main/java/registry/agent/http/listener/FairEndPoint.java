@@ -1,0 +1,106 @@
+package registry.agent.http.listener;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.SelectionKey;
+import java.nio.channels.SocketChannel;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import org.eclipse.jetty.io.EndPoint;
+import org.eclipse.jetty.io.ManagedSelector;
+import org.eclipse.jetty.io.SocketChannelEndPoint;
+import org.eclipse.jetty.util.thread.Invocable;
+import org.eclipse.jetty.util.thread.Scheduler;
+import org.jspecify.annotations.Nullable;
+import registry.api.os.ClientNetwork;
+import registry.api.os.FairScheduler;
+
+/**
+ * A TCP connection that shares the CPU fairly with the connections of other clients.
+ *
+ * <p>Jetty serves a connection for as long as input is available, and serves all ready connections
+ * before it polls again. Large headers, pipelined requests or tiny chunks from one client would
+ * occupy a thread indefinitely. This class splits the work into short turns, and passes each turn
+ * to the {@link RoundRobinQueue} of the selector or, if it runs on a virtual thread, to the {@link
+ * FairScheduler}.
+ */
+final class FairEndPoint extends SocketChannelEndPoint {
+    /** The time for which a connection may keep reading before it has to be selected again. */
+    private static final long MAX_TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+
+    private final Object client;
+    private final RoundRobinQueue selectorQueue;
+    private final Executor virtualThreads;
+
+    private volatile boolean turnStarted;
+    private volatile long turnStartNanos;
+
+    /** The virtual thread that made the last read; null if a platform thread made it. */
+    private volatile @Nullable Thread reader;
+
+    FairEndPoint(
+            SocketChannel channel,
+            ManagedSelector selector,
+            SelectionKey key,
+            Scheduler scheduler,
+            RoundRobinQueue selectorQueue,
+            Executor virtualThreads) {
+        super(channel, selector, key, scheduler);
+        this.selectorQueue = selectorQueue;
+        this.virtualThreads = virtualThreads;
+        client =
+                getRemoteSocketAddress() instanceof InetSocketAddress peer
+                        ? ClientNetwork.of(peer.getAddress())
+                        : "";
+    }
+
+    /** Returns the TCP connection of an endpoint, which may be that of a TLS session. */
+    static FairEndPoint of(EndPoint endPoint) {
+        return endPoint instanceof EndPoint.Wrapper tls
+                ? of(tls.unwrap())
+                : (FairEndPoint) endPoint;
+    }
+
+    /** Queues the connection's task instead of returning it to the selector. */
+    @Override
+    public @Nullable Runnable onSelected() {
+        Runnable task = super.onSelected();
+        if (task == null) {
+            return null;
+        }
+        turnStarted = false;
+        Thread lastReader = reader;
+        if (Invocable.getInvocationType(task) == Invocable.InvocationType.BLOCKING) {
+            // For example, a TLS handshake.
+            FairScheduler.REQUESTS.execute(client, virtualThreads, task);
+        } else if (lastReader != null && lastReader.getState() == Thread.State.WAITING) {
+            // The task only wakes the thread that is reading the request body.
+            FairScheduler.REQUESTS.resume(
+                    client, lastReader, () -> Invocable.invokeNonBlocking(task));
+        } else {
+            runOnSelector(task);
+        }
+        return null;
+    }
+
+    /** Runs a task that does not block when it is the client's turn. */
+    void runOnSelector(Runnable task) {
+        selectorQueue.add(client, () -> Invocable.invokeNonBlocking(task));
+    }
+
+    /** Reports no input once the turn is over, so that Jetty waits for the selector. */
+    @Override
+    public int fill(ByteBuffer buffer) throws IOException {
+        Thread current = Thread.currentThread();
+        reader = current.isVirtual() ? current : null;
+        long now = System.nanoTime();
+        if (!turnStarted) {
+            turnStartNanos = now;
+            turnStarted = true;
+        } else if (now - turnStartNanos > MAX_TURN_NANOS && isOpen() && !isInputShutdown()) {
+            return 0;
+        }
+        return super.fill(buffer);
+    }
+}

@@ -1,0 +1,77 @@
+package registry.agent.http.listener;
+
+import java.util.ArrayDeque;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Queue;
+import java.util.SequencedMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs the I/O tasks of one selector in round-robin order by client. A client with thousands of
+ * ready connections gets as many turns as a client with one. Thread-safe.
+ */
+final class RoundRobinQueue {
+    /** The time for which tasks run before the selector polls for newly ready connections. */
+    private static final long POLL_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+
+    private final Executor selector;
+
+    /** The pending tasks by client. The first client is next. */
+    private final SequencedMap<Object, Queue<Runnable>> pending = new LinkedHashMap<>();
+
+    private boolean scheduled; // guarded by this, like pending
+
+    /**
+     * @param selector runs a task on the selector's thread, between two polls
+     */
+    RoundRobinQueue(Executor selector) {
+        this.selector = selector;
+    }
+
+    /** Queues a task, which must not block. */
+    void add(Object client, Runnable task) {
+        synchronized (this) {
+            pending.computeIfAbsent(client, _ -> new ArrayDeque<>()).add(task);
+            if (scheduled) {
+                return;
+            }
+            scheduled = true;
+        }
+        selector.execute(this::runTasks);
+    }
+
+    private void runTasks() {
+        long start = System.nanoTime();
+        boolean drained = false;
+        try {
+            do {
+                Runnable task = next();
+                if (task == null) {
+                    drained = true;
+                    return;
+                }
+                task.run();
+            } while (System.nanoTime() - start < POLL_INTERVAL_NANOS);
+        } finally {
+            if (!drained) {
+                selector.execute(this::runTasks);
+            }
+        }
+    }
+
+    private synchronized @Nullable Runnable next() {
+        Map.Entry<Object, Queue<Runnable>> client = pending.pollFirstEntry();
+        if (client == null) {
+            scheduled = false;
+            return null;
+        }
+        Runnable task = client.getValue().remove();
+        if (!client.getValue().isEmpty()) {
+            pending.put(client.getKey(), client.getValue());
+        }
+        return task;
+    }
+}

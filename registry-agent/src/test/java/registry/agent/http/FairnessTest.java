@@ -1,0 +1,154 @@
+package registry.agent.http;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.MINUTES;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import registry.server.rpc.Answer;
+import registry.server.rpc.ServerClient;
+import registry.server.rpc.ServerRequest;
+
+/** Verifies that a request does not wait behind the backlog of another address. */
+class FairnessTest {
+    private static final String FLOODER = "127.0.0.3";
+    private static final String OTHER = "127.0.0.2";
+    private static final Answer OK = Answer.text(200, "ok");
+
+    private final List<Wire> wires = new ArrayList<>();
+    private TestApi api;
+    private volatile boolean released;
+
+    @AfterEach
+    void close() throws IOException {
+        released = true;
+        for (Wire wire : wires) {
+            wire.close();
+        }
+        api.close();
+    }
+
+    /**
+     * @param onSelector called for each read on the thread that parsed it
+     * @param onVirtualThread if not null, handles the read afterward
+     */
+    private void start(Consumer<String> onSelector, Consumer<String> onVirtualThread)
+            throws IOException {
+        var servers =
+                new ServerClient() {
+                    @Override
+                    public Answer readNow(ServerRequest request) {
+                        onSelector.accept(request.client());
+                        return onVirtualThread == null ? OK : null;
+                    }
+
+                    @Override
+                    public Answer read(ServerRequest request) {
+                        if (onVirtualThread != null && !request.client().isEmpty()) {
+                            onVirtualThread.accept(request.client());
+                        }
+                        return OK;
+                    }
+                };
+        api = new TestApi(TestApi.config("{}"), servers);
+        api.http.start();
+    }
+
+    private List<Wire> connect(String from, int count) throws IOException {
+        var connected = new ArrayList<Wire>();
+        for (int i = 0; i < count; i++) {
+            var loopback = InetAddress.getLoopbackAddress();
+            connected.add(
+                    new Wire(
+                            new Socket(loopback, api.http.port(), InetAddress.ofLiteral(from), 0)));
+        }
+        wires.addAll(connected);
+        return connected;
+    }
+
+    /** Makes each of the flooder's reads occupy its selector until the test ends. */
+    private AtomicInteger startWithSlowReads(long millis) throws IOException {
+        var flooded = new AtomicInteger();
+        start(
+                client -> {
+                    if (client.equals(FLOODER) && !released) {
+                        flooded.incrementAndGet();
+                        LockSupport.parkNanos(MILLISECONDS.toNanos(millis));
+                    }
+                },
+                null);
+        return flooded;
+    }
+
+    private void assertOtherClientIsServed() throws IOException {
+        Wire other = connect(OTHER, 1).getFirst();
+        other.get("/v1/kv/a");
+        assertThat(other.response().status()).isEqualTo(200);
+    }
+
+    /** Each connection has 30 seconds of work, which is longer than the other client waits. */
+    @Test
+    void servesOtherClientWhileConnectionsKeepSendingInput() throws IOException {
+        AtomicInteger flooded = startWithSlowReads(200);
+        String request =
+                "GET /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nX: " + "x".repeat(4_000) + "\r\n\r\n";
+        for (Wire wire : connect(FLOODER, 4)) {
+            Thread.startVirtualThread(() -> {
+                try {
+                    wire.send(request.repeat(150));
+                } catch (IOException e) {
+                    assertThat(released).isTrue();
+                }
+            });
+        }
+        await().atMost(1, MINUTES).until(() -> flooded.get() >= 4);
+        assertOtherClientIsServed();
+    }
+
+    /** Each selector has 30 seconds of work, which is longer than the other client waits. */
+    @Test
+    void servesOtherClientWhileManyConnectionsAreReady() throws IOException {
+        AtomicInteger flooded = startWithSlowReads(200);
+        for (Wire wire : connect(FLOODER, 300)) {
+            wire.get("/v1/kv/a");
+        }
+        await().atMost(1, MINUTES).until(() -> flooded.get() >= 4);
+        assertOtherClientIsServed();
+    }
+
+    @Test
+    void runsRequestOfOtherClientAheadOfQueuedRequests() throws IOException {
+        int flood = 600;
+        var parsed = new AtomicInteger();
+        var order = new CopyOnWriteArrayList<String>();
+        start(
+                _ -> released = parsed.incrementAndGet() > flood,
+                client -> {
+                    order.add(client);
+                    // Occupy the carrier until the other client's request has arrived.
+                    while (!released) {
+                        Thread.onSpinWait();
+                    }
+                });
+        Wire other = connect(OTHER, 1).getFirst();
+        for (Wire wire : connect(FLOODER, flood)) {
+            wire.get("/v1/kv/a");
+        }
+        await().atMost(1, MINUTES).until(() -> parsed.get() == flood);
+        other.get("/v1/kv/a");
+        assertThat(other.response().status()).isEqualTo(200);
+        assertThat(order.indexOf(OTHER)).isLessThan(flood / 2);
+        await().atMost(1, MINUTES).until(() -> order.size() == flood + 1);
+    }
+}

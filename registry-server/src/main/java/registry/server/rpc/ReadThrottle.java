@@ -1,0 +1,122 @@
+package registry.server.rpc;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
+import registry.api.os.ClientLimit;
+
+/**
+ * Keeps expensive reads from delaying other requests.
+ *
+ * <p>The size of a response does not reveal its cost, because a read may examine any number of rows
+ * that ACLs then hide. A read therefore runs in up to two attempts, and must have no side effects:
+ *
+ * <ol>
+ *   <li>The first attempt runs on the calling thread. It is aborted if it examines more than {@link
+ *       #MAX_CHEAP_ROWS} rows or calls {@link #markExpensive}.
+ *   <li>The second attempt waits for a per-client permit and runs on a platform thread. The
+ *       operating system preempts that thread, whereas a virtual thread would occupy its carrier.
+ * </ol>
+ *
+ * <p>An instance belongs to one attempt and is not thread-safe.
+ */
+public final class ReadThrottle {
+    private static final int MAX_CHEAP_ROWS = 256;
+
+    /** Separates the agent from its client in {@link ServerRequest#client}. */
+    static final char AGENT_SEPARATOR = ' ';
+
+    private static final long THREAD_IDLE_TIMEOUT_SECONDS = 5;
+
+    /** {@link ClientLimit#LONG_READS} bounds the number of busy threads. */
+    private static final Executor THREADS =
+            new ThreadPoolExecutor(
+                    0,
+                    Integer.MAX_VALUE,
+                    THREAD_IDLE_TIMEOUT_SECONDS,
+                    TimeUnit.SECONDS,
+                    new SynchronousQueue<>(),
+                    Thread.ofPlatform().name("expensive-read-", 0).daemon().factory());
+
+    /** Aborts a first attempt. */
+    private static final class ExpensiveReadException extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        ExpensiveReadException() {
+            super(null, null, false, false);
+        }
+    }
+
+    private boolean mayAbort;
+    private boolean aborted;
+    private int rows;
+
+    private ReadThrottle() {}
+
+    /**
+     * Runs a read. Blocks if the read is expensive.
+     *
+     * @throws ApiException OVERLOADED if no permit becomes available in time, or if the thread is
+     *     interrupted while it waits for one. The interrupt status stays set.
+     */
+    public static <T> T run(ServerRequest request, Function<ReadThrottle, T> read) {
+        T result = runIfCheap(read);
+        return result == null ? runExpensive(request.client(), read) : result;
+    }
+
+    /** Runs a read without blocking, and returns null if the read is expensive. */
+    static <T> @Nullable T runIfCheap(Function<ReadThrottle, T> read) {
+        var throttle = new ReadThrottle();
+        throttle.mayAbort = true;
+        try {
+            return read.apply(throttle);
+        } catch (RuntimeException e) {
+            // The type cannot be used, because the JSON serializer wraps exceptions.
+            if (throttle.aborted) {
+                return null;
+            }
+            throw e;
+        } finally {
+            // A streamed response examines rows later; StateContent limits that work.
+            throttle.mayAbort = false;
+        }
+    }
+
+    private static <T> T runExpensive(String client, Function<ReadThrottle, T> read) {
+        // An agent can invent client names, so all clients of an agent also share a limit.
+        int separator = client.indexOf(AGENT_SEPARATOR);
+        String agent = separator < 0 ? client : client.substring(0, separator);
+        try (var _ = ClientLimit.LONG_READS_PER_CLIENT.take(client, 1);
+                var _ = ClientLimit.LONG_READS.take(agent, 1)) {
+            // Not interruptible: the permits must be held until the work has ended.
+            return CompletableFuture.supplyAsync(() -> read.apply(new ReadThrottle()), THREADS)
+                    .join();
+        } catch (CompletionException e) {
+            throw e.getCause() instanceof RuntimeException cause ? cause : e;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw ClientLimit.exhausted();
+        }
+    }
+
+    /** Records that the read has examined a row, whether or not the caller may see it. */
+    public void countRow() {
+        if (++rows > MAX_CHEAP_ROWS) {
+            markExpensive();
+        }
+    }
+
+    /** Declares that the work that follows is expensive. */
+    void markExpensive() {
+        if (mayAbort) {
+            aborted = true;
+            throw new ExpensiveReadException();
+        }
+    }
+}

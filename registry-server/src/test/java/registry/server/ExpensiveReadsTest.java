@@ -1,0 +1,127 @@
+package registry.server;
+
+import registry.server.config.AclConfig;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import registry.api.os.ClientLimit;
+import registry.server.acl.Authorizer;
+import registry.server.acl.Rule;
+import registry.server.acl.Rules;
+import registry.server.rpc.CurrentToken;
+import registry.server.rpc.ServerRequest;
+
+/** Verifies that reads which examine many hidden rows are throttled per client. */
+class ExpensiveReadsTest {
+    private static final String FLOODER = "10.0.0.1 127.0.0.1";
+    private static final String SAME_AGENT = "10.0.0.1 127.0.0.2";
+    private static final Authorizer ANONYMOUS =
+            new Authorizer(
+                    Authorizer.ANONYMOUS,
+                    Rules.of(Rule.parse("key \"k/0\" { policy = \"read\" }"), false));
+
+    private static TestServer test;
+
+    @BeforeAll
+    static void start() {
+        test =
+                new TestServer(
+                        Path.of("unused"),
+                        AclConfig.OFF,
+                        (_, secret) -> secret.isEmpty() ? ANONYMOUS : Authorizer.ALLOW_ALL);
+        for (int i = 0; i < 300; i++) {
+            String key = "k/" + i;
+            String node =
+                    """
+                    {"Node": "n%d", "Address": "x", "Service": {"Service": "web"},
+                     "Checks": [{"CheckID": "c", "ServiceID": "web"}]}
+                    """
+                            .formatted(i);
+            CurrentToken.as("root", () -> test.put(key, "x") && test.register(node));
+        }
+    }
+
+    @AfterAll
+    static void close() {
+        test.close();
+    }
+
+    private static ServerRequest read(String method, String name, String... params) {
+        return TestServer.question(method, name, 0, Duration.ZERO, params);
+    }
+
+    private static ServerRequest getTree(String prefix) {
+        String txn = "{\"Ops\":[{\"KV\":{\"Verb\":\"get-tree\",\"Key\":\"%s\"}}]}";
+        return read(ServerRequest.TXN_READ, txn.formatted(prefix));
+    }
+
+    /** Takes all permits of the flooder, as its other reads would. */
+    private static ClientLimit.Permit occupy() throws InterruptedException {
+        return ClientLimit.LONG_READS_PER_CLIENT.take(FLOODER, Long.MAX_VALUE);
+    }
+
+    static Stream<ServerRequest> expensiveReads() {
+        return Stream.of(
+                getTree("k"),
+                // These have short, cached responses, but their index is computed from all keys.
+                read("GET /v1/kv/", "k", "recurse"),
+                read("GET /v1/kv/", "k", "keys"),
+                read("GET /v1/catalog/nodes", "", "filter=Node matches \"a{100}\""),
+                read(ServerRequest.HEALTH_SUMMARY, "", "service=web"));
+    }
+
+    @ParameterizedTest
+    @MethodSource("expensiveReads")
+    void expensiveReadWaitsOnlyForItsOwnClient(ServerRequest request) throws InterruptedException {
+        TestServer.Pending throttled;
+        try (var _ = occupy()) {
+            throttled = test.ask(request.askedBy(FLOODER));
+            assertThat(throttled).isNotDone();
+            assertThat(TestServer.get(test.ask(request.askedBy(SAME_AGENT))).status())
+                    .isEqualTo(200);
+        }
+        assertThat(TestServer.get(throttled).status()).isEqualTo(200);
+        assertThat(test.server.readNow(request)).as("read on a selector thread").isNull();
+    }
+
+    @Test
+    void recomputingShortResponseIsThrottled() throws InterruptedException {
+        ServerRequest nodes = read("GET /v1/catalog/nodes", "").askedBy(FLOODER);
+        TestServer.get(test.ask(nodes));
+        assertThat(test.server.readNow(nodes)).isNotNull();
+        CurrentToken.as("root", () -> test.register("{\"Node\": \"new\", \"Address\": \"x\"}"));
+        assertThat(test.server.readNow(nodes)).isNull();
+        try (var _ = occupy()) {
+            assertThat(test.ask(nodes)).isNotDone();
+        }
+    }
+
+    @Test
+    void cheapReadsNeedNoPermit() throws InterruptedException {
+        try (var _ = occupy()) {
+            // The second prefix has more than a hundred keys, none of which can be visible.
+            for (ServerRequest request :
+                    new ServerRequest[] {read("GET /v1/kv/", "k/0"), getTree("k/1")}) {
+                assertThat(TestServer.get(test.ask(request.askedBy(FLOODER))).status())
+                        .isEqualTo(200);
+            }
+        }
+    }
+
+    @Test
+    void throttledReadEndsWhenItsClientDisconnects() throws InterruptedException {
+        try (var _ = occupy()) {
+            TestServer.Pending throttled = test.ask(getTree("k").askedBy(FLOODER));
+            throttled.drop();
+            assertThatThrownBy(throttled::join).hasCauseInstanceOf(InterruptedException.class);
+        }
+    }
+}
