@@ -77,6 +77,8 @@ jobs:
     permissions:
       contents: write
       packages: write
+      # Lets cosign obtain a short-lived Sigstore certificate for this workflow and tag.
+      id-token: write
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
@@ -84,13 +86,26 @@ jobs:
       - uses: actions/download-artifact@v5
         with:
           path: release
-      - name: Publish the files
+      - uses: sigstore/cosign-installer@v4.1.2
+      - name: Collect the files
         run: |
-          version=${GITHUB_REF_NAME#v}
           # What fits any machine is the same in both; that of x86-64 stays.
           mkdir files
           cp release/aarch64/* release/x86_64/* files
           (cd files && rm SHA256SUMS && sha256sum -- * >SHA256SUMS)
+      - name: Sign the checksums
+        working-directory: files
+        run: cosign sign-blob --yes --bundle SHA256SUMS.sigstore.json SHA256SUMS
+      - name: Verify the files as docs/install.md describes
+        working-directory: files
+        run: |
+          cosign verify-blob SHA256SUMS --bundle SHA256SUMS.sigstore.json \
+            --certificate-identity "https://github.com/$GITHUB_REPOSITORY/.github/workflows/release.yml@refs/tags/$GITHUB_REF_NAME" \
+            --certificate-oidc-issuer https://token.actions.githubusercontent.com
+          sha256sum --check SHA256SUMS
+      - name: Publish the files
+        run: |
+          version=${GITHUB_REF_NAME#v}
           sed "1,/^## $version/d; /^## /,\$d; s,](docs/,](https://github.com/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/," CHANGELOG.md >notes.md
           gh release create "$GITHUB_REF_NAME" --verify-tag --title "registry $version" --notes-file notes.md files/*
       - name: Publish the image for both architectures
