@@ -89,9 +89,10 @@ jobs:
       - uses: sigstore/cosign-installer@v4.1.2
       - name: Collect the files
         run: |
-          # What fits any machine is the same in both; that of x86-64 stays.
+          # Both builds contain the architecture-independent files. Those of x86-64 are kept.
           mkdir files
-          cp release/aarch64/* release/x86_64/* files
+          cp release/aarch64/* files
+          cp release/x86_64/* files
           (cd files && rm SHA256SUMS && sha256sum -- * >SHA256SUMS)
       - name: Sign the checksums
         working-directory: files
