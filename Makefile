@@ -1,6 +1,6 @@
 # `make help` lists what this can do. Needs a JDK 25 or newer and Maven 3.8 or newer.
 #   M=registry-server   only this module and what it needs (check, fmt)
-#   T=KvEndpointTest    only this test class or pattern (check, it, soak)
+#   T=KvEndpointTest    only this test class or pattern (check, it, soak, fuzz)
 #   SEED=N              random choices of the long tests, as a run before has printed it (soak)
 #   MINUTES=20          how long each of them goes on (soak)
 #   SITES=2             two datacenters (run)
@@ -32,11 +32,13 @@ IT := $(if $(T),-Dit.test='$(T)')
 comma := ,
 SEED := $(if $(SEED),$(SEED),$(shell date +%s))
 SOAK = -Dregistry.excludedGroups= -Dgroups=soak -Dregistry.seed=$(SEED) -Dregistry.minutes=$(or $(MINUTES),20)
+# Each fuzz target runs for a quarter of MINUTES.
+FUZZ = dev/fuzz.sh $$((15 * $(or $(MINUTES),20))) $(SEED)
 MODULES := api-spec registry-server consul-data registry-agent registry-cli haproxy-renderer
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/dist.sh dev/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test test-programs check it fmt interop bench bench-haproxy soak dist install-test-kit packages packages-test release clean
+.PHONY: help build run test test-programs check it fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test release clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 25
@@ -79,6 +81,12 @@ soak: test-programs build ## the long tests
 	@sh dev/earlier.sh target/earlier
 	@$(MVN) -pl registry-agent -am test $(SOAK) $(TEST)
 	@$(MVN) -pl it-tests -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(SOAK) $(IT)
+	@$(if $(T),:,$(FUZZ))
+
+fuzz: build ## fuzz the decoders with Jazzer; part of soak
+	@echo "SEED=$(SEED)"
+	@$(MVN) -pl registry-agent -am test-compile
+	@$(FUZZ) $(T)
 
 bench: build ## measurements
 	@dev/bench.py

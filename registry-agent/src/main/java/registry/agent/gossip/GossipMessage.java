@@ -2,6 +2,7 @@ package registry.agent.gossip;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
 
@@ -47,7 +48,11 @@ record GossipMessage(
      *
      * @param key base64; empty to list
      */
-    record KeyringAsk(String round, KeyringOp op, String key) {}
+    record KeyringAsk(String round, KeyringOp op, String key) {
+        KeyringAsk {
+            Objects.requireNonNull(op, "Op is missing");
+        }
+    }
 
     /**
      * @param error empty when it is done

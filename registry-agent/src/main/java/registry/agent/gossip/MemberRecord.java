@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
@@ -39,6 +40,11 @@ record MemberRecord(
         long version,
         State state,
         long since) {
+    MemberRecord {
+        Objects.requireNonNull(process, "Via is missing");
+        Objects.requireNonNull(state, "State is missing");
+    }
+
     private static final String PRUNED = "pruned";
     private static final int MAX_PORT = 65_535;
 

@@ -176,7 +176,7 @@ final class SWIM extends Protocol {
         return null;
     }
 
-    private static Input decode(UUID from, Message message) {
+    static Input decode(UUID from, Message message) {
         byte[] bytes = message.getArray();
         return message.getLength() == 1
                 ? new Input.Ping(from, bytes[message.getOffset()] != 0)

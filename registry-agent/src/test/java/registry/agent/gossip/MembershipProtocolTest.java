@@ -1,7 +1,10 @@
 package registry.agent.gossip;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -54,6 +57,21 @@ class MembershipProtocolTest {
                                 .step(10, new Input.Message(other.process(), read));
                     };
                 });
+    }
+
+    @Test
+    void messageWithoutRequiredFieldIsNotDecoded() {
+        String valid = new String(Json.write(GossipMessage.hello(member("n2", 8302), 2)), UTF_8);
+        assertThat(Json.read(valid.getBytes(UTF_8), GossipMessage.class).self()).isNotNull();
+        for (String json :
+                List.of(
+                        valid.replace("State", "X"),
+                        valid.replace("Via", "X"),
+                        "{\"KeyringAsk\":{}}",
+                        "null")) {
+            assertThatThrownBy(() -> Json.read(json.getBytes(UTF_8), GossipMessage.class))
+                    .isInstanceOf(UncheckedIOException.class);
+        }
     }
 
     @Test

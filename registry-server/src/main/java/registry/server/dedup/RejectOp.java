@@ -1,6 +1,7 @@
 package registry.server.dedup;
 
 import registry.api.ApiException;
+import registry.api.os.Strings;
 import registry.server.state.Op;
 import registry.server.state.Tx;
 
@@ -12,9 +13,7 @@ public record RejectOp(ApiException.Kind kind, String text) implements Op {
     private static final int MAX_TEXT_CHARS = 1_024;
 
     public static RejectOp of(ApiException rejection) {
-        String text = rejection.text();
-        return new RejectOp(
-                rejection.kind(), text.substring(0, Math.min(text.length(), MAX_TEXT_CHARS)));
+        return new RejectOp(rejection.kind(), Strings.truncate(rejection.text(), MAX_TEXT_CHARS));
     }
 
     /** Returns whether an error is the one that this command raises. */

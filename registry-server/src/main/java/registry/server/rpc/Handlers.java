@@ -4,6 +4,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import registry.api.ApiException;
 import registry.server.acl.Authorizer;
 import registry.server.state.State;
@@ -51,6 +52,11 @@ public final class Handlers {
 
     public Set<String> names() {
         return all.keySet();
+    }
+
+    /** Returns all routes, sorted by name. */
+    public List<ServerRoute<?>> routes() {
+        return new TreeMap<>(all).values().stream().<ServerRoute<?>>map(Handler::route).toList();
     }
 
     private Handler<?> of(ServerRequest request) {

@@ -196,6 +196,8 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
             }
         } catch (ExecutionException e) {
             throw new IOException("the server no longer sends its answer", e);
+        } catch (RpcCodec.Malformed e) {
+            throw new IOException("the server sent a malformed chunk of its response", e);
         } catch (InterruptedException e) {
             throw new InterruptedIOException();
         } finally {

@@ -259,11 +259,14 @@ final class RpcCodec {
         return Bytes.of(FINE, (byte) (piece.last() ? 1 : 0), piece.bytes());
     }
 
-    static PieceWriter.Piece piece(byte[] bytes) {
-        ByteBuffer in = ByteBuffer.wrap(bytes);
-        requireFine(in);
-        boolean last = in.get() != 0;
-        return new PieceWriter.Piece(Bytes.rest(in), last);
+    static PieceWriter.Piece piece(byte[] bytes) throws Malformed {
+        return read(
+                bytes,
+                in -> {
+                    requireFine(in);
+                    boolean last = in.get() != 0;
+                    return new PieceWriter.Piece(Bytes.rest(in), last);
+                });
     }
 
     static byte[] status(RemoteServer.Status status) {

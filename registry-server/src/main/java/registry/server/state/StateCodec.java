@@ -6,7 +6,6 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -113,10 +112,11 @@ public final class StateCodec {
                 }
                 rows.put(def.key().apply(row), row);
             }
-        } catch (UncheckedIOException e) {
+            return Table.of(def, rows);
+        } catch (RuntimeException e) {
+            // A row is not JSON of this type, or lacks a field that its keys are made of.
             throw new IOException("table " + def.name() + ": " + e.getMessage(), e);
         }
-        return Table.of(def, rows);
     }
 
     /**

@@ -381,9 +381,17 @@ public record AclEndpoint(
     }
 
     private ReadPlan source(ServerRequest request) {
-        long known = Long.parseLong(request.first("known"));
+        long known = knownIndex(request.first("known"));
         String clusterId = consensus.stats().getOrDefault("cluster_id", "");
         return read(TokenResolver.SCOPE, (state, _) -> AclSource.of(state, clusterId, known));
+    }
+
+    private static long knownIndex(String text) {
+        try {
+            return Long.parseLong(text);
+        } catch (NumberFormatException e) {
+            throw ApiException.badRequest("Invalid known index \"%s\": expected a number", text);
+        }
     }
 
     /** {@code /v1/acl/policies}: without their rules. */

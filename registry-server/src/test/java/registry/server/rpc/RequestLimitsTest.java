@@ -1,5 +1,6 @@
 package registry.server.rpc;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -404,6 +405,20 @@ class RequestLimitsTest {
 
         List<HealthCheck> checks = CatalogTable.checksOn(reloadedState(), "n");
         assertThat(checks.get(0).serviceTags()).hasSize(1).isSameAs(checks.get(1).serviceTags());
+    }
+
+    @Test
+    void reportsSnapshotWithIncompleteRowAsUnreadable() throws Exception {
+        send(service("'Port':1"));
+        var snapshot = new ByteArrayOutputStream();
+        test.consensus.applier().snapshot().writeTo(snapshot);
+        byte[] damaged =
+                snapshot.toString(ISO_8859_1)
+                        .replace("\"Service\":{", "\"Unknown\":{")
+                        .getBytes(ISO_8859_1);
+
+        assertThatThrownBy(() -> new StateCodec(Fsm.TABLES).read(new ByteArrayInputStream(damaged)))
+                .isInstanceOf(IOException.class);
     }
 
     /** Applies a command as if an earlier version had written it to the log. */

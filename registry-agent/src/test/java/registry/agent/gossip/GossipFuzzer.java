@@ -1,0 +1,107 @@
+package registry.agent.gossip;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Base64;
+import java.util.List;
+import java.util.Random;
+import java.util.UUID;
+import org.jgroups.BytesMessage;
+import registry.api.json.Json;
+import registry.server.encryption.DatagramCipher;
+import registry.server.encryption.Keyring;
+import registry.server.leader.Members;
+
+/**
+ * Fuzzes the datagrams and messages of port 8301. Input that can be decoded is passed to the
+ * membership protocol, which must handle it and keep running without an exception.
+ */
+public final class GossipFuzzer {
+    private static final MemberRecord SELF = TestRecords.member("n1", "127.0.0.1", 1);
+    private static final MemberRecord PEER = TestRecords.member("n2", "127.0.0.1", 2);
+    private static final List<Long> TICK_MILLIS = List.of(1_000L, 2_000L, 10_000L, 100_000L);
+    private static DatagramCipher cipher;
+
+    private GossipFuzzer() {}
+
+    public static void fuzzerInitialize() throws IOException {
+        String key = Base64.getEncoder().encodeToString(new byte[32]);
+        Keyring keyring =
+                Keyring.of(new Keyring.Config(key, false, true, false, true, List.of()), null);
+        cipher = new DatagramCipher(keyring);
+
+        MemberRecord third = TestRecords.member("n3", "::1", 3);
+        List<MemberRecord> records = List.of(third, SELF.in(Members.State.FAILED, 5));
+        var event =
+                new UserEvent(new UUID(1, 1).toString(), "deploy", new byte[1], "", "", "", 1, 1);
+        byte[] datagram =
+                new Datagram(
+                                Datagram.Kind.PING_REQ,
+                                PEER.process(),
+                                SELF.process(),
+                                third.process(),
+                                third.at())
+                        .bytes();
+        List<byte[]> seeds =
+                List.of(
+                        datagram,
+                        new DatagramCipher(keyring).seal(datagram),
+                        Json.write(GossipMessage.hello(third, 2).to(List.of(SELF.id()))),
+                        Json.write(GossipMessage.of(PEER, 2, records)),
+                        Json.write(
+                                GossipMessage.comparison(
+                                        PEER, 2, new GossipMessage.Comparison(0, 1), records)),
+                        Json.write(GossipMessage.event(event).by(PEER, 2)),
+                        Json.write(
+                                GossipMessage.ask(
+                                                new GossipMessage.KeyringAsk(
+                                                        "1", KeyringOp.LIST, ""))
+                                        .by(PEER, 2)));
+        for (int i = 0; i < seeds.size(); i++) {
+            Files.write(Path.of(System.getProperty("registry.corpus"), "seed" + i), seeds.get(i));
+        }
+    }
+
+    public static void fuzzerTestOneInput(byte[] bytes) {
+        Input input = decode(bytes);
+        if (input == null) {
+            return;
+        }
+        var table = new MemberTable(60_000, 60_000);
+        var node = new LocalNode(SELF, new LocalClock(0), table, new Random(1));
+        var protocol = new MembershipProtocol(node, new NameConflict());
+        protocol.step(0, new Input.Tick(0));
+        protocol.step(1, new Input.Message(PEER.process(), GossipMessage.hello(PEER, 2)));
+        encode(protocol.step(2, input));
+        for (long millis : TICK_MILLIS) {
+            table.all().forEach(MemberRecord::member);
+            encode(protocol.step(millis, new Input.Tick(millis)));
+        }
+    }
+
+    /** Returns null for input that the transport drops. */
+    private static Input decode(byte[] bytes) {
+        byte[] plain = cipher.open(bytes, bytes.length);
+        Datagram datagram = plain == null ? null : Datagram.read(plain, plain.length);
+        if (datagram != null) {
+            return new Input.Packet(datagram, PEER.at());
+        }
+        try {
+            return SWIM.decode(PEER.process(), new BytesMessage(null, bytes));
+        } catch (UncheckedIOException malformed) {
+            return null;
+        }
+    }
+
+    private static void encode(List<Output> outputs) {
+        for (Output output : outputs) {
+            switch (output) {
+                case Output.Tell tell -> Json.write(tell.message());
+                case Output.Send send -> send.datagram().bytes();
+                default -> {}
+            }
+        }
+    }
+}

@@ -1,0 +1,442 @@
+package registry.server;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Map.entry;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.lang.reflect.RecordComponent;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.api.AclPolicy;
+import registry.api.AclRole;
+import registry.api.AclToken;
+import registry.api.ApiException;
+import registry.api.AutopilotConfig;
+import registry.api.CatalogDeregistration;
+import registry.api.CatalogRegistration;
+import registry.api.KvWrite;
+import registry.api.PreparedQuery;
+import registry.api.Session;
+import registry.api.Txn;
+import registry.api.json.Json;
+import registry.server.acl.DefaultPolicy;
+import registry.server.config.AclConfig;
+import registry.server.dedup.DedupOp;
+import registry.server.dedup.RejectOp;
+import registry.server.dedup.RequestId;
+import registry.server.fsm.CommandTypes;
+import registry.server.fsm.Fsm;
+import registry.server.fsm.LogProposer;
+import registry.server.raft.StateMachine;
+import registry.server.rpc.Answer;
+import registry.server.rpc.ServerRequest;
+import registry.server.rpc.ServerRoute;
+import registry.server.rpc.Trait;
+import registry.server.snapshot.RestoreOp;
+import registry.server.snapshot.SnapshotEndpoint;
+import registry.server.state.Op;
+
+/**
+ * Property test: every accepted command can be written to a snapshot and read back.
+ *
+ * <p>Commands and routes are discovered by reflection, and each must succeed at least once. A new
+ * one therefore fails this test until {@link #VALID} and {@link #BODIES} can produce valid input
+ * for it. {@code -Dregistry.seed} repeats a run.
+ */
+class ExtremeValuesTest {
+    private static final int MIN_ROUNDS = 6;
+    private static final int MAX_ROUNDS = 60;
+    private static final List<Double> EXTREME_RATES = List.of(0.0, 0.02, 0.05, 0.2);
+    private static final String UUID = "11111111-2222-3333-4444-555555555555";
+
+    private record Authorization(String resource, String segment, String access) {}
+
+    /** The body type of each write route that has a JSON body. */
+    private static final Map<String, Class<?>> BODIES =
+            Map.ofEntries(
+                    entry("PUT /v1/catalog/register", CatalogRegistration.class),
+                    entry(ServerRequest.CATALOG_REGISTER, CatalogRegistration.class),
+                    entry("PUT /v1/catalog/deregister", CatalogDeregistration.class),
+                    entry("PUT /v1/session/create", Session.class),
+                    entry("POST /v1/query", PreparedQuery.class),
+                    entry("PUT /v1/query/", PreparedQuery.class),
+                    entry("PUT /v1/acl/token", AclToken.class),
+                    entry("PUT /v1/acl/token/", AclToken.class),
+                    entry("PUT /v1/acl/token/*/clone", AclToken.class),
+                    entry("PUT /v1/acl/policy", AclPolicy.class),
+                    entry("PUT /v1/acl/policy/", AclPolicy.class),
+                    entry("PUT /v1/acl/role", AclRole.class),
+                    entry("PUT /v1/acl/role/", AclRole.class),
+                    entry("POST /v1/internal/acl/authorize", Authorization.class),
+                    entry("PUT /v1/operator/autopilot/configuration", AutopilotConfig.class),
+                    entry(ServerRequest.TXN_APPLY, Txn.class),
+                    entry("Snapshot.Stage", RestoreOp.Stage.class),
+                    entry("Snapshot.Commit", RestoreOp.Commit.class),
+                    entry("Snapshot.Drop", RestoreOp.Drop.class));
+
+    /** Routes that store nothing and cannot succeed on a single server. They are still called. */
+    private static final Set<String> NEVER_SUCCEED =
+            Set.of(
+                    "GET /v1/operator/autopilot/health",
+                    "DELETE /v1/operator/raft/peer",
+                    "POST /v1/operator/raft/transfer-leader",
+                    "PUT /v1/acl/replication",
+                    "GET /v1/acl/",
+                    "PUT /v1/acl/",
+                    "POST /v1/acl/",
+                    "DELETE /v1/acl/");
+
+    /** Valid JSON values by {@code Type.Field} or by field. An empty list means absent. */
+    private static final Map<String, List<String>> VALID =
+            Map.ofEntries(
+                    entry("Node", strings("a", "b", "A")),
+                    entry("CatalogRegistration.ID", strings("", "", UUID)),
+                    entry("Node.ID", strings("", "", UUID)),
+                    entry("HealthCheck.Node", strings("", "", "a")),
+                    entry("ServiceID", strings("", "", "a")),
+                    entry("Status", strings("passing", "warning", "critical")),
+                    entry(
+                            "Kv.Verb",
+                            strings("set", "cas", "lock", "get-tree", "delete", "delete-tree")),
+                    entry("OfNode.Verb", strings("set", "get", "delete")),
+                    entry("OfService.Verb", strings("set", "get", "delete")),
+                    entry("OfCheck.Verb", strings("set", "get", "delete")),
+                    entry("Behavior", strings("release", "delete")),
+                    entry("TTL", strings("", "10s")),
+                    entry("HealthCheckDefinition.TTL", strings("10s")),
+                    entry("NodeChecks", List.of("[]")),
+                    entry("ServiceChecks", List.of()),
+                    entry("PreparedQuery.Session", List.of()),
+                    entry("Template.Type", strings("", "name_prefix_match")),
+                    entry("SecretID", List.of()),
+                    entry("ExpirationTime", List.of()),
+                    entry("Local", List.of()),
+                    entry("Roles", List.of()),
+                    entry("AclGrants.Policies", List.of("[]", "[]", "[{\"Name\":\"a\"}]")),
+                    entry("TemplateName", strings("builtin/dns")),
+                    entry(
+                            "Rules",
+                            strings(
+                                    "",
+                                    "node_prefix \"\" { policy = \"read\" } service \"a\" { policy = \"read\" }")),
+                    entry("Management", List.of()),
+                    entry("Reset", List.of()),
+                    entry(
+                            "Bootstrap.Token",
+                            List.of("{\"AccessorID\":\"first\",\"SecretID\":\"first\"}")),
+                    entry("PreparedQuery.Token", List.of()),
+                    entry("Restore", strings("restore")),
+                    entry("Part", List.of("0")),
+                    entry("Parts", List.of("1")));
+
+    /** Fields that identify an object. A request leaves them to the server; a command has them. */
+    private static final Set<String> ID_FIELDS =
+            Set.of(
+                    "Session.ID",
+                    "PreparedQuery.ID",
+                    "AclPolicy.ID",
+                    "AclRole.ID",
+                    "AclToken.AccessorID",
+                    "Renew.ID",
+                    "Delete.ID");
+
+    @TempDir Path dataDir;
+
+    private TestServer test;
+    private ExtremeJson json;
+    private boolean generatesCommands;
+    private byte[] archive;
+
+    /** The ID of the last object that was created below a path, such as {@code /v1/query}. */
+    private final Map<String, String> lastIds = new HashMap<>();
+
+    private String lastSecret = "";
+
+    private static List<String> strings(String... values) {
+        return Stream.of(values).map(ExtremeJson::quote).toList();
+    }
+
+    @Test
+    void acceptedRequestsSurviveSnapshotsAndEveryRouteStillResponds() throws Exception {
+        checkRequests(Long.getLong("registry.seed", 1));
+    }
+
+    @Test
+    void everyCommandTypeSurvivesSnapshotsWithoutRequestLimits() throws Exception {
+        checkCommands(Long.getLong("registry.seed", 1));
+    }
+
+    @Tag("soak")
+    @Test
+    void holdsForManySeeds() throws Exception {
+        long duration = Duration.ofMinutes(Integer.getInteger("registry.minutes", 20)).toNanos();
+        long seed = Long.getLong("registry.seed", 1);
+        for (long start = System.nanoTime(); System.nanoTime() - start < duration; seed++) {
+            System.out.println("seed " + seed);
+            checkRequests(seed);
+            checkCommands(seed);
+        }
+    }
+
+    private TestServer start(long seed, boolean commands) throws InterruptedException {
+        generatesCommands = commands;
+        json = new ExtremeJson(new Random(seed), this::validValues);
+        lastIds.clear();
+        lastSecret = "";
+        test = new TestServer(dataDir, new AclConfig(true, DefaultPolicy.DENY, "", false, false));
+        // The anonymous token exists once the leader has initialized ACLs.
+        await().ignoreExceptions().until(() -> test.get("GET /v1/catalog/nodes", "").found());
+        saveArchive();
+        return test;
+    }
+
+    private List<String> validValues(String field) {
+        if (ID_FIELDS.contains(field)) {
+            return generatesCommands ? strings(UUID) : List.of();
+        } else if (field.equals("Stage.Bytes")) {
+            return strings(Base64.getEncoder().encodeToString(archive));
+        } else if (Set.of("Op.Node", "OfNode.Node").contains(field)) {
+            return null; // These are objects, unlike the other fields of that name.
+        }
+        return VALID.getOrDefault(field, VALID.get(field.substring(field.indexOf('.') + 1)));
+    }
+
+    private void checkRequests(long seed) throws Exception {
+        try (var _ = start(seed, false)) {
+            List<ServerRoute<?>> routes = test.server.handlers().routes();
+            var neverSucceeded = new TreeSet<>(test.server.handlers().names());
+            neverSucceeded.removeAll(NEVER_SUCCEED);
+            for (int round = 0;
+                    round < MIN_ROUNDS || round < MAX_ROUNDS && !neverSucceeded.isEmpty();
+                    round++) {
+                List<ServerRoute<?>> writes =
+                        routes.stream().filter(route -> route.write() != null).toList();
+                for (int i = 0; i < 8 * writes.size(); i++) {
+                    // Most of the state's variety comes from the routes with large bodies.
+                    send(
+                            i % 4 == 0
+                                    ? route(routes, ServerRequest.CATALOG_REGISTER)
+                                    : json.pick(writes),
+                            neverSucceeded);
+                }
+                writeHaproxyReport();
+                sendReads(routes, neverSucceeded);
+                assertSnapshotRoundTrips();
+                sendReads(routes, neverSucceeded);
+                saveArchive();
+            }
+            assertThat(neverSucceeded).as("routes without a successful request").isEmpty();
+        }
+    }
+
+    private static ServerRoute<?> route(List<ServerRoute<?>> routes, String name) {
+        return routes.stream().filter(route -> route.name().equals(name)).findAny().orElseThrow();
+    }
+
+    private void sendReads(List<ServerRoute<?>> routes, Set<String> neverSucceeded)
+            throws InterruptedException {
+        for (ServerRoute<?> route : routes) {
+            for (int i = 0; i < 3 && route.method().equals("GET"); i++) {
+                send(route, neverSucceeded);
+            }
+        }
+    }
+
+    /** Sends a random request. It may be rejected, but must not cause an internal error. */
+    private void send(ServerRoute<?> route, Set<String> neverSucceeded)
+            throws InterruptedException {
+        json.setExtremeRate(json.pick(EXTREME_RATES));
+        ServerRequest request = ServerRequest.now(route.name(), name(route), parameters(route));
+        request = route.write() == null ? request : request.with(body(route).getBytes(UTF_8));
+        boolean restricted = route.write() == null && json.pick(List.of(true, false, false));
+        Answer response;
+        try {
+            response =
+                    test.server.read(
+                            request.withToken(
+                                    restricted ? lastSecret : test.server.processToken()));
+        } catch (ApiException e) {
+            if (e.kind() == ApiException.Kind.INTERNAL) {
+                throw new AssertionError("internal error in " + route.name(), e);
+            }
+            return;
+        }
+        if (response.status() == 200) {
+            neverSucceeded.remove(route.name());
+        }
+        if ("application/json".equals(response.contentType()) && response.body().length > 0) {
+            JsonNode body = Json.tree(response.body());
+            if (route.write() != null && (body.has("ID") || body.has("AccessorID"))) {
+                lastIds.put(
+                        collection(route),
+                        body.path(body.has("AccessorID") ? "AccessorID" : "ID").asText());
+                lastSecret = body.path("SecretID").asText(lastSecret);
+            }
+        }
+    }
+
+    private static String collection(ServerRoute<?> route) {
+        return route.path().replaceFirst("^(/v1/(acl/)?\\w+).*", "$1");
+    }
+
+    private String name(ServerRoute<?> route) {
+        if (route.name().equals(ServerRequest.TXN_READ)) {
+            return json.object(Txn.class);
+        } else if (route.name().equals(ServerRequest.QUERY_RUN)) {
+            return json.object(PreparedQuery.ServiceQuery.class);
+        } else if (!route.path().endsWith("/") && !route.path().contains("*")) {
+            return "";
+        }
+        String id = lastIds.getOrDefault(collection(route), "b");
+        return pathValue(
+                route.path().endsWith("/state/") ? "any" : json.pick(List.of("a", id, id)));
+    }
+
+    /** Names and parameters arrive as UTF-8, so they cannot contain a lone surrogate. */
+    private String pathValue(String valid) {
+        return json.nextIsExtreme()
+                ? new String(json.pick(ExtremeJson.STRINGS).getBytes(UTF_8), UTF_8)
+                : valid;
+    }
+
+    private Map<String, List<String>> parameters(ServerRoute<?> route) {
+        var parameters = new TreeMap<String, List<String>>();
+        var names = new ArrayList<>(route.params());
+        names.addAll(List.of("pretty", "known"));
+        for (String name : names) {
+            if (json.pick(List.of(true, false, false, false))) {
+                String valid =
+                        switch (name) {
+                            case "acquire", "release" -> lastIds.getOrDefault("/v1/session", UUID);
+                            case "filter" -> "";
+                            default -> "1";
+                        };
+                parameters.put(name, List.of(pathValue(valid)));
+            }
+        }
+        return parameters;
+    }
+
+    private String body(ServerRoute<?> route) {
+        Class<?> type = BODIES.get(route.name());
+        if (type == null) {
+            return route.traits().contains(Trait.VALUE_BODY) ? json.pick(ExtremeJson.STRINGS) : "";
+        }
+        return type == Authorization.class ? "[" + json.object(type) + "]" : json.object(type);
+    }
+
+    /** The health summary parses the KV values that registry-haproxy writes. */
+    private void writeHaproxyReport() throws Exception {
+        json.setExtremeRate(json.pick(EXTREME_RATES));
+        String report =
+                json.object(
+                        Class.forName("registry.server.judgement.CompanionReport"),
+                        RecordComponent::getName);
+        var write =
+                new KvWrite(
+                        KvWrite.Verb.SET, "registry-haproxy/a", report.getBytes(UTF_8), 0, 0, null);
+        test.server.read(TestServer.request(write).withToken(test.server.processToken()));
+    }
+
+    /** Applies commands directly, as log replay does, so no validation filters their values. */
+    private void checkCommands(long seed) throws Exception {
+        try (var _ = start(seed, true)) {
+            var log = new LogProposer(test.consensus, (Fsm) test.consensus.applier(), () -> 0);
+            List<Class<? extends Op>> types =
+                    CommandTypes.all().stream().filter(type -> type != DedupOp.class).toList();
+            var neverApplied = new HashSet<>(CommandTypes.all());
+            long number = 0;
+            for (int round = 0;
+                    round < MIN_ROUNDS || round < MAX_ROUNDS && !neverApplied.isEmpty();
+                    round++) {
+                for (int i = 0; i < 8 * types.size(); i++) {
+                    // Start with one valid command of each type: ACL bootstrap succeeds only once.
+                    boolean firstPass = round == 0 && i < types.size();
+                    json.setExtremeRate(firstPass ? 0 : json.pick(EXTREME_RATES));
+                    Class<? extends Op> type = firstPass ? types.get(i) : json.pick(types);
+                    Op op;
+                    try {
+                        op = Json.read(json.object(type).getBytes(UTF_8), type);
+                    } catch (UncheckedIOException e) {
+                        continue; // A number is out of range, or a required field is null.
+                    }
+                    boolean deduplicated = !firstPass && i % 3 == 0;
+                    Op command =
+                            deduplicated
+                                    ? new DedupOp(new RequestId("client", ++number, number), 0, op)
+                                    : op;
+                    try {
+                        log.propose(command);
+                        neverApplied.remove(command.getClass());
+                    } catch (ApiException e) {
+                        if (deduplicated
+                                && op instanceof RejectOp rejection
+                                && rejection.raised(e)) {
+                            neverApplied.remove(RejectOp.class);
+                        }
+                    }
+                }
+                assertSnapshotRoundTrips();
+                saveArchive();
+            }
+            assertThat(neverApplied).as("command types that were never applied").isEmpty();
+        }
+    }
+
+    private void saveArchive() throws InterruptedException {
+        ServerRequest save = SnapshotEndpoint.save(false).streamed(false);
+        archive = test.server.read(save.withToken(test.server.processToken())).body();
+    }
+
+    /** Replaces the server's state by its own snapshot twice. The snapshots must be identical. */
+    private void assertSnapshotRoundTrips() throws IOException {
+        // The lock keeps out the commands of the leader's background tasks.
+        synchronized (test.consensus) {
+            StateMachine fsm = test.consensus.applier();
+            byte[] first = snapshot(fsm);
+            for (int i = 0; i < 2; i++) {
+                fsm.load(new ByteArrayInputStream(first));
+                byte[] next = snapshot(fsm);
+                int at = Arrays.mismatch(first, next);
+                if (at >= 0) {
+                    throw new AssertionError(
+                            "a reloaded snapshot differs: %s became %s"
+                                    .formatted(excerpt(first, at), excerpt(next, at)));
+                }
+            }
+        }
+    }
+
+    private static byte[] snapshot(StateMachine fsm) throws IOException {
+        var out = new ByteArrayOutputStream();
+        fsm.snapshot().writeTo(out);
+        return out.toByteArray();
+    }
+
+    private static String excerpt(byte[] bytes, int at) {
+        return new String(
+                Arrays.copyOfRange(bytes, Math.max(0, at - 100), Math.min(bytes.length, at + 600)),
+                UTF_8);
+    }
+}

@@ -1,0 +1,121 @@
+package registry.server.rpc;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import registry.api.ApiException;
+import registry.api.json.Json;
+import registry.server.Corpus;
+import registry.server.TestServer;
+import registry.server.acl.DefaultPolicy;
+import registry.server.config.AclConfig;
+import registry.server.fsm.Fsm;
+import registry.server.fsm.LogProposer;
+import registry.server.token.AclRequests;
+
+/**
+ * Fuzzes the RPC messages of port 8300. A request that can be decoded is sent to a server, which
+ * must not fail with an internal error. The server starts each input with the same state.
+ */
+public final class RpcFuzzer {
+    private static final String REGISTRATION =
+            """
+            {"Node": "n", "Address": "a", "Service": {"Service": "s", "Tags": ["t"], "Proxy": {"a": [1]}},
+             "Checks": [{"Name": "c", "ServiceID": "s", "Since": "2020-01-01T00:00:00Z", "Definition": {"TTL": "1s"}}]}
+            """;
+    private static final String TXN =
+            """
+            {"Ops": [{"KV": {"Verb": "set", "Key": "k", "Value": "YQ==", "Flags": 1}},
+                     {"Service": {"Verb": "get", "Node": "n", "Service": {"ID": "s"}}}]}
+            """;
+
+    private static final TestServer TEST =
+            new TestServer(
+                    Path.of("unused"), new AclConfig(true, DefaultPolicy.ALLOW, "", false, false));
+    private static byte[] initialState;
+
+    private RpcFuzzer() {}
+
+    public static void fuzzerInitialize() throws IOException {
+        new LogProposer(TEST.consensus, (Fsm) TEST.consensus.applier(), () -> 0)
+                .propose(AclRequests.begin("root"));
+        TEST.register(REGISTRATION);
+        var snapshot = new ByteArrayOutputStream();
+        TEST.consensus.applier().snapshot().writeTo(snapshot);
+        initialState = snapshot.toByteArray();
+
+        addWrite(ServerRequest.CATALOG_REGISTER, REGISTRATION);
+        addWrite("PUT /v1/catalog/register", REGISTRATION);
+        addWrite(ServerRequest.TXN_APPLY, TXN);
+        addWrite("PUT /v1/kv/", "value");
+        addWrite(
+                "PUT /v1/session/create",
+                "{\"Node\":\"n\",\"Checks\":[],\"TTL\":\"10s\",\"LockDelay\":1}");
+        addWrite(
+                "POST /v1/query",
+                "{\"Template\":{\"Type\":\"name_prefix_match\",\"Regexp\":\"(a)\"},\"Service\":{\"Service\":\"${match(1)}\"}}");
+        addWrite(
+                "PUT /v1/acl/token",
+                "{\"ExpirationTTL\":\"1h\",\"ServiceIdentities\":[{\"ServiceName\":\"s\"}]}");
+        add(ServerRequest.now(ServerRequest.TXN_READ, TXN.replace("set", "get"), Map.of()));
+        add(
+                TestServer.question(
+                        "GET /v1/health/service/",
+                        "s",
+                        0,
+                        Duration.ZERO,
+                        "tag=t",
+                        "filter=Node.Node==n"));
+        Corpus.add(RpcCodec.answer(Answer.json(Json.write(true)).with("Header", "value")));
+        Corpus.add(RpcCodec.status(RemoteServer.Status.NONE));
+        Corpus.add(RpcCodec.error(ApiException.noLeader()));
+    }
+
+    private static void addWrite(String method, String body) throws IOException {
+        add(ServerRequest.now(method, "k", Map.of()).with(body.getBytes(UTF_8)));
+    }
+
+    private static void add(ServerRequest request) throws IOException {
+        Corpus.add(new RpcCodec.Ask(false, 0, 1, null, request.withToken("root")).bytes());
+    }
+
+    public static void fuzzerTestOneInput(byte[] input) throws Exception {
+        decode(() -> RpcCodec.answer(input, _ -> {}));
+        decode(() -> RpcCodec.status(input));
+        decode(() -> RpcCodec.piece(input));
+        RpcCodec.Ask ask = decode(() -> RpcCodec.Ask.of(input));
+        if (ask == null) {
+            return;
+        }
+        try {
+            TEST.server.read(ask.request().waiting(0, Duration.ZERO).streamed(false));
+        } catch (ApiException e) {
+            if (e.kind() == ApiException.Kind.INTERNAL) {
+                throw e;
+            }
+            return;
+        }
+        if (ask.request().isWrite()) {
+            synchronized (TEST.consensus) {
+                TEST.consensus.applier().snapshot().writeTo(OutputStream.nullOutputStream());
+                TEST.consensus.applier().load(new ByteArrayInputStream(initialState));
+            }
+        }
+    }
+
+    /** Returns null if the input is malformed or encodes an error. */
+    private static <T> T decode(Callable<T> decoder) throws Exception {
+        try {
+            return decoder.call();
+        } catch (RpcCodec.Malformed | ApiException expected) {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,77 @@
+package registry.server.snapshot;
+
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.zip.GZIPInputStream;
+import java.util.zip.GZIPOutputStream;
+import registry.server.Corpus;
+import registry.server.TestServer;
+import registry.server.fsm.Fsm;
+import registry.server.fsm.LogProposer;
+import registry.server.state.State;
+import registry.server.state.StateCodec;
+import registry.server.token.AclRequests;
+
+/**
+ * Fuzzes the state in a Raft snapshot and the archive of {@code snapshot restore}. Input must be
+ * rejected with an {@link IOException}, or yield a state that can be written and read again.
+ */
+public final class SnapshotFuzzer {
+    private static final StateCodec CODEC = new StateCodec(Fsm.TABLES);
+
+    private SnapshotFuzzer() {}
+
+    public static void fuzzerInitialize() throws IOException {
+        try (var test = new TestServer()) {
+            test.register(
+                    """
+                    {"Node": "n", "Address": "a", "Service": {"Service": "s", "Tags": ["t"]},
+                     "Checks": [{"Name": "c", "ServiceID": "s", "Output": "down", "Definition": {"TTL": "1s"}}]}
+                    """);
+            test.put("key", "value");
+            test.write("PUT /v1/session/create", "", Map.of("Node", "n", "Checks", List.of()));
+            test.write(
+                    "POST /v1/query", "", Map.of("Name", "q", "Service", Map.of("Service", "s")));
+            var log = new LogProposer(test.consensus, (Fsm) test.consensus.applier(), () -> 0);
+            log.propose(AclRequests.begin("secret"));
+            var snapshot = new ByteArrayOutputStream();
+            test.consensus.applier().snapshot().writeTo(snapshot);
+            Corpus.add(snapshot.toByteArray());
+            byte[] archive = Archives.of(read(snapshot.toByteArray()), Fsm.TABLES);
+            Corpus.add(new GZIPInputStream(new ByteArrayInputStream(archive)).readAllBytes());
+        }
+    }
+
+    public static void fuzzerTestOneInput(byte[] input) throws IOException {
+        // Compressing the input gets mutations past the checksum of gzip.
+        var archive = new ByteArrayOutputStream();
+        try (var gzip = new GZIPOutputStream(archive)) {
+            gzip.write(input);
+        }
+        State state;
+        try {
+            SnapshotArchive.read(new ByteArrayInputStream(archive.toByteArray()), Fsm.TABLES);
+        } catch (IOException expected) {
+            // The input may still be a state.
+        }
+        try {
+            state = read(input);
+        } catch (IOException expected) {
+            return;
+        }
+        write(read(write(state)));
+    }
+
+    private static State read(byte[] snapshot) throws IOException {
+        return CODEC.read(new ByteArrayInputStream(snapshot));
+    }
+
+    private static byte[] write(State state) throws IOException {
+        var out = new ByteArrayOutputStream();
+        CODEC.write(state, out);
+        return out.toByteArray();
+    }
+}
