@@ -271,11 +271,15 @@ public final class Server implements ServerClient, AutoCloseable {
                                 .toList());
     }
 
-    /** Living members that a command has removed, or replaced by old data, come back at once. */
+    /** Wakes the leader's duties after a command that may make the catalog disagree with gossip. */
     private Proposer waking(Proposer log) {
         return op -> {
+            boolean createsAgentNode =
+                    op instanceof CatalogOp.Register register
+                            && register.createsAgentNode(store.current());
             Object result = log.propose(op);
-            if (op instanceof RestoreOp.Commit
+            if (createsAgentNode
+                    || op instanceof RestoreOp.Commit
                     || op instanceof CatalogOp.Deregister(CatalogDeregistration target)
                             && target.serviceId().isEmpty()
                             && (target.checkId().isEmpty()

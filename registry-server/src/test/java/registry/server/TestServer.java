@@ -13,12 +13,14 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import registry.api.AutopilotConfig;
 import registry.api.KvWrite;
+import registry.api.Node;
 import registry.api.Session;
 import registry.api.json.Json;
 import registry.server.acl.TokenResolver;
@@ -40,10 +42,29 @@ public final class TestServer implements AutoCloseable {
     public static final class FakeMembers implements Members {
         private final Map<String, Peer> peers = new TreeMap<>();
         private final List<Runnable> listeners = new ArrayList<>();
+        private final Map<String, ProbeResult> probeResults = new ConcurrentHashMap<>();
+        private final Map<String, Integer> probeCounts = new ConcurrentHashMap<>();
 
         @Override
         public synchronized List<Peer> all() {
             return List.copyOf(peers.values());
+        }
+
+        /** Sets the result of direct probes of a node. By default they fail. */
+        public void respondToProbes(String name, ProbeResult result) {
+            probeResults.put(name, result);
+        }
+
+        /** Returns the number of probes of a node so far. */
+        public int probes(String name) {
+            return probeCounts.getOrDefault(name, 0);
+        }
+
+        @Override
+        public ProbeResult probe(Node node) {
+            ProbeResult result = probeResults.getOrDefault(node.node(), ProbeResult.NOT_FOUND);
+            probeCounts.merge(node.node(), 1, Integer::sum);
+            return result;
         }
 
         @Override
@@ -177,6 +198,11 @@ public final class TestServer implements AutoCloseable {
     }
 
     public boolean register(String json) {
+        return write("PUT /v1/catalog/register", json);
+    }
+
+    /** Registers a node as its own agent does. */
+    public boolean registerAsAgent(String json) {
         return write(ServerRequest.CATALOG_REGISTER, json);
     }
 

@@ -38,8 +38,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
 import registry.agent.gossip.encryption.GossipSockets;
+import registry.agent.gossip.encryption.IdentityProbe;
 import registry.api.ApiException;
 import registry.api.Member;
+import registry.api.Node;
 import registry.api.net.IpText;
 import registry.api.os.ListenException;
 import registry.api.os.LogLimit;
@@ -148,6 +150,7 @@ public final class JGroupsMembership implements Membership {
         keyrings = new KeyringRounds(config.keyring(), config.nodeName());
         node = new LocalNode(first, new LocalClock(SWIM.now()), table, new Random());
         protocol = new SWIM(config, new MembershipProtocol(node, nameConflict), this::act);
+        sockets.onIdentityProbe(this::respondToProbe);
         closing.push(chores::shutdownNow);
         closing.push(memberFileWriter::shutdownNow);
         closing.push(keyrings);
@@ -468,6 +471,31 @@ public final class JGroupsMembership implements Membership {
     @Override
     public List<Peer> all() {
         return table.shown().stream().map(MemberRecord::peer).toList();
+    }
+
+    /** The catalog has no gossip ports, so a node without a member record must use this node's. */
+    @Override
+    public ProbeResult probe(Node target) {
+        int port = table.find(target.node()).map(MemberRecord::port).orElse(config.port());
+        InetSocketAddress address;
+        try {
+            address = new InetSocketAddress(InetAddress.ofLiteral(target.address()), port);
+        } catch (IllegalArgumentException notAnIpAddress) {
+            return ProbeResult.NOT_FOUND;
+        }
+        return IdentityProbe.send(address, identityInThisCluster(target.id()), config.keyring());
+    }
+
+    private ProbeResult respondToProbe(IdentityProbe.Identity expected) {
+        if (!expected.matches(identityInThisCluster(config.nodeId()))) {
+            return ProbeResult.NOT_FOUND;
+        }
+        return ownRecord().state() == State.ALIVE ? ProbeResult.RUNNING : ProbeResult.AGENT_DOWN;
+    }
+
+    private IdentityProbe.Identity identityInThisCluster(String nodeId) {
+        MemberRecord own = ownRecord();
+        return new IdentityProbe.Identity(nodeId, own.datacenter(), own.peer().clusterId());
     }
 
     @Override

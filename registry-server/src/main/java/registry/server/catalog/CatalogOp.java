@@ -3,14 +3,37 @@ package registry.server.catalog;
 import registry.api.CatalogDeregistration;
 import registry.api.CatalogRegistration;
 import registry.server.state.Op;
+import registry.server.state.StateView;
 import registry.server.state.Tx;
 
 /** What changes the catalogue. */
 public sealed interface CatalogOp extends Op {
-    record Register(CatalogRegistration registration) implements CatalogOp {
+    /**
+     * Registers a node, and optionally a service and checks.
+     *
+     * @param byAgent whether the node's own agent sent the registration. A node that an agent
+     *     creates gets a serfHealth check, so that the leader monitors it even if gossip does not
+     *     know it.
+     */
+    record Register(CatalogRegistration registration, boolean byAgent) implements CatalogOp {
+        public Register(CatalogRegistration registration) {
+            this(registration, false);
+        }
+
+        /** Returns whether this op would create the node of an agent in {@code state}. */
+        public boolean createsAgentNode(StateView state) {
+            return byAgent
+                    && !registration.id().isEmpty()
+                    && CatalogTable.node(state, registration.node()) == null;
+        }
+
         @Override
         public Boolean apply(Tx tx) {
-            new CatalogChanges(tx).register(registration);
+            new CatalogChanges(tx)
+                    .register(
+                            createsAgentNode(tx)
+                                    ? registration.with(SerfHealth.passing(registration.node()))
+                                    : registration);
             return true;
         }
     }

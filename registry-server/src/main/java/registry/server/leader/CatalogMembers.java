@@ -36,7 +36,7 @@ import registry.server.token.AclTables;
  * </ul>
  *
  * <p>The first and the last rule take effect after {@link #CONFIRMATION_DELAY}, which gives the
- * real member time to refute a forged record. Only the leader's thread uses this class.
+ * real member time to refute a forged record. Only the leader's thread calls {@link #all}.
  */
 public final class CatalogMembers implements Members {
     static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(3);
@@ -166,6 +166,11 @@ public final class CatalogMembers implements Members {
                 state,
                 member.tags(),
                 member.facts());
+    }
+
+    @Override
+    public ProbeResult probe(Node node) {
+        return gossip.probe(node);
     }
 
     @Override

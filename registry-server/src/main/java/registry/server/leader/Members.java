@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
+import registry.api.Node;
 
 /** The gossip members, as the leader's duties need them. */
 public interface Members {
@@ -64,7 +65,27 @@ public interface Members {
         FAILED
     }
 
+    /** The result of {@link #probe}. */
+    enum ProbeResult {
+        /** The node's own agent responded, and does not belong to another cluster. */
+        RUNNING,
+
+        /** The host is up, but its agent is stopped, starting or leaving. */
+        AGENT_DOWN,
+
+        /** Nothing responded in time, or a different node has taken the address. */
+        NOT_FOUND
+    }
+
     List<Peer> all();
+
+    /**
+     * Checks directly whether the agent of a catalog node is running, without adding it to gossip.
+     * Blocks for a few seconds at most.
+     */
+    default ProbeResult probe(Node node) {
+        return ProbeResult.NOT_FOUND;
+    }
 
     default @Nullable Peer member(String id) {
         return all().stream().filter(peer -> peer.id().equals(id)).findFirst().orElse(null);

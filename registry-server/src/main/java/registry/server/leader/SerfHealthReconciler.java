@@ -26,6 +26,7 @@ import registry.server.catalog.CatalogEndpoint;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.IndexKeys;
 import registry.server.catalog.Instance;
+import registry.server.catalog.SerfHealth;
 import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.StateStore;
@@ -37,6 +38,15 @@ import registry.server.token.Tokens;
  * and servers a service {@code consul}; members that failed have a critical one; members that left
  * have none. All members are compared at every run, and nothing is proposed that is there already.
  *
+ * <p>In two cases gossip cannot be relied on, and the leader probes the node directly:
+ *
+ * <ul>
+ *   <li>Gossip does not know the node, for example after all agents have restarted. The node is
+ *       marked critical when its probes have failed for as long as gossip would have waited.
+ *   <li>Gossip already considered the member failed or left when the term began. This server may
+ *       have been partitioned and hold an outdated record, so a probe must confirm it.
+ * </ul>
+ *
  * <p>A node's addresses and metadata belong to its agent's own registration: they are passed on,
  * never replaced.
  *
@@ -47,19 +57,21 @@ public final class SerfHealthReconciler {
     private static final Logger log = LoggerFactory.getLogger(SerfHealthReconciler.class);
     private static final Duration INTERVAL = Duration.ofSeconds(60);
 
+    private static final Duration PROBING_INTERVAL = Duration.ofMillis(250);
+
+    /** The period after an election in which a failure may result from a partition before it. */
+    private static final Duration TERM_START_PERIOD = Duration.ofSeconds(2);
+
     /**
-     * How long a node that gossip does not know has before it counts as failed. A new leader knows
-     * few members at first.
+     * How long a node that a user registers with a serfHealth check, but without a node ID, is left
+     * alone. Such a node has no agent. Consul removes it within this time.
      */
-    private static final Duration GRACE = Duration.ofSeconds(60);
+    private static final Duration AGENTLESS_GRACE_PERIOD = Duration.ofSeconds(60);
 
     /** How long a node that was imported is kept as it was until its agent returns. */
     private static final Duration IMPORTED = Duration.ofMinutes(10);
 
     private static final String CONSUL = "consul";
-    private static final String ALIVE_OUTPUT = "Agent alive and reachable";
-    private static final String FAILED_OUTPUT = "Agent not live or unreachable";
-    private static final String SERF_NAME = "Serf Health Status";
     private static final Map<String, String> SERVER_META =
             Map.of(
                     "non_voter", "false",
@@ -81,10 +93,15 @@ public final class SerfHealthReconciler {
     /** Members that had failed at the last run. One that gossip has forgotten since was removed. */
     private final Set<String> failed = new HashSet<>();
 
-    /** Members that live and are to be registered at the end of a run. */
-    private final List<CatalogRegistration> newcomers = new ArrayList<>();
+    /** Members that have not been alive since the start of the term. */
+    private final Set<String> unconfirmed = new HashSet<>();
 
+    /** The serfHealth changes of this run that have not been proposed yet. */
+    private final List<CatalogRegistration> registrations = new ArrayList<>();
+
+    private final NodeProber prober;
     private long lastTerm;
+    private long termStart;
 
     /**
      * @param self name of this server's node, which is never deregistered by itself
@@ -103,22 +120,27 @@ public final class SerfHealthReconciler {
         this.self = Keys.fold(self);
         this.reconnectTimeout = reconnectTimeout;
         this.nanoTime = nanoTime;
+        this.prober = new NodeProber(members, nanoTime);
     }
 
     public Duration run(long term) {
+        long now = nanoTime.getAsLong();
         if (term != lastTerm) {
             unknownSince.clear();
             failed.clear();
+            prober.clear();
             lastTerm = term;
+            termStart = now;
         }
         List<Members.Peer> all = members.all();
+        updateUnconfirmed(all, now);
         Set<String> known = new HashSet<>();
-        newcomers.clear();
+        registrations.clear();
         for (Members.Peer member : all) {
             known.add(Keys.fold(member.name()));
             tell(member.name(), () -> reconcile(member));
         }
-        registerNewcomers();
+        registerAll();
         failed.removeAll(known);
         for (String node : failed) {
             tell(node, () -> deregister(node, "forgotten"));
@@ -129,8 +151,22 @@ public final class SerfHealthReconciler {
                 failed.add(Keys.fold(member.name()));
             }
         }
-        reconcileUnknown(known);
-        return INTERVAL;
+        reconcileUnknown(known, now);
+        registerAll();
+        return prober.endRound() ? PROBING_INTERVAL : INTERVAL;
+    }
+
+    private void updateUnconfirmed(List<Members.Peer> all, long now) {
+        Set<String> gone = new HashSet<>();
+        for (Members.Peer member : all) {
+            if (member.state() == Members.State.FAILED || member.state() == Members.State.LEFT) {
+                gone.add(Keys.fold(member.name()));
+            }
+        }
+        unconfirmed.retainAll(gone);
+        if (now - termStart < TERM_START_PERIOD.toNanos()) {
+            unconfirmed.addAll(gone);
+        }
     }
 
     /**
@@ -151,10 +187,24 @@ public final class SerfHealthReconciler {
     private void reconcile(Members.Peer member) {
         switch (member.state()) {
             case ALIVE -> alive(member);
-            case FAILED -> failed(member.name());
-            case LEFT -> deregister(member.name(), "left");
+            case FAILED -> {
+                Node node = nodeUnlessCritical(member.name());
+                if (node != null && isConfirmedGone(node)) {
+                    markCritical(node);
+                }
+            }
+            case LEFT -> {
+                Node node = CatalogTable.node(store.current(), member.name());
+                if (node != null && !Keys.fold(node.node()).equals(self) && isConfirmedGone(node)) {
+                    deregister(member.name(), "left");
+                }
+            }
             case STARTING, LEAVING -> {}
         }
+    }
+
+    private boolean isConfirmedGone(Node node) {
+        return !unconfirmed.contains(Keys.fold(node.node())) || prober.isFailing(node);
     }
 
     private void alive(Members.Peer member) {
@@ -174,7 +224,7 @@ public final class SerfHealthReconciler {
         refuseForeignId(state, member);
         releaseName(state, node, member);
         log.info("member joined, marking health alive: name={}", member.name());
-        newcomers.add(
+        registrations.add(
                 new CatalogRegistration(
                         "",
                         member.id(),
@@ -184,7 +234,7 @@ public final class SerfHealthReconciler {
                         node == null ? null : node.meta(),
                         node == null ? null : node.locality(),
                         service,
-                        List.of(serfHealth(member.name(), HealthCheck.PASSING, ALIVE_OUTPUT)),
+                        List.of(SerfHealth.passing(member.name())),
                         sameNode));
     }
 
@@ -203,15 +253,16 @@ public final class SerfHealthReconciler {
         }
     }
 
-    /** All at once, as after a power cut: their log entries share a sync. */
-    private void registerNewcomers() {
+    /** Proposes the registrations concurrently, so that their log entries share an fsync. */
+    private void registerAll() {
         CompletableFuture<?>[] registered =
-                newcomers.stream()
+                registrations.stream()
                         .map(node ->
                                 CompletableFuture.runAsync(
                                         () -> tell(node.node(), () -> catalog.add(node)),
                                         Thread::startVirtualThread))
                         .toArray(CompletableFuture[]::new);
+        registrations.clear();
         try {
             CompletableFuture.allOf(registered).join();
         } catch (CompletionException e) {
@@ -234,19 +285,18 @@ public final class SerfHealthReconciler {
         }
     }
 
-    private void failed(String name) {
+    private @Nullable Node nodeUnlessCritical(String name) {
         State state = store.current();
-        Node node = CatalogTable.node(state, name);
-        if (node == null || HealthCheck.CRITICAL.equals(serfHealth(state, name))) {
-            return;
-        }
-        log.info("member failed, marking health critical: name={}", name);
-        catalog.add(
+        return HealthCheck.CRITICAL.equals(serfHealth(state, name))
+                ? null
+                : CatalogTable.node(state, name);
+    }
+
+    private void markCritical(Node node) {
+        log.info("member failed, marking health critical: name={}", node.node());
+        registrations.add(
                 CatalogRegistration.on(
-                        node,
-                        null,
-                        List.of(serfHealth(node.node(), HealthCheck.CRITICAL, FAILED_OUTPUT)),
-                        true));
+                        node, null, List.of(SerfHealth.critical(node.node())), true));
     }
 
     private void deregister(String name, String why) {
@@ -256,8 +306,8 @@ public final class SerfHealthReconciler {
         }
     }
 
-    /** Nodes with a serfHealth were members once. */
-    private void reconcileUnknown(Set<String> known) {
+    /** Handles the nodes that have a serfHealth check but are unknown to gossip. */
+    private void reconcileUnknown(Set<String> known, long now) {
         State state = store.current();
         Set<String> unknown = new HashSet<>();
         for (HealthCheck check : state.table(CatalogTable.CHECKS).rows().values()) {
@@ -266,17 +316,29 @@ public final class SerfHealthReconciler {
                 unknown.add(node);
             }
         }
+        unknown.remove(self);
         unknownSince.keySet().retainAll(unknown);
         for (String node : unknown) {
-            long since = unknownSince.computeIfAbsent(node, first -> nanoTime.getAsLong());
-            Duration gone = Duration.ofNanos(nanoTime.getAsLong() - since);
+            long since = unknownSince.computeIfAbsent(node, first -> now);
+            Duration gone = Duration.ofNanos(now - since);
             boolean imported = state.index(IndexKeys.awaited(node)) != 0;
-            if (gone.compareTo(imported ? IMPORTED : reconnectTimeout) >= 0 && !node.equals(self)) {
+            if (gone.compareTo(imported ? IMPORTED : reconnectTimeout) >= 0) {
                 String why = imported ? "imported, no agent returned" : "reaped";
                 tell(node, () -> deregister(node, why));
-            } else if (!imported && gone.compareTo(GRACE) >= 0) {
-                tell(node, () -> failed(node));
+            } else if (!imported) {
+                probeUnknown(
+                        node, since != termStart && gone.compareTo(AGENTLESS_GRACE_PERIOD) < 0);
             }
+        }
+    }
+
+    /**
+     * @param isNew whether the node was registered recently and during this term
+     */
+    private void probeUnknown(String name, boolean isNew) {
+        Node node = nodeUnlessCritical(name);
+        if (node != null && !(isNew && node.id().isEmpty()) && prober.hasTimedOut(node)) {
+            markCritical(node);
         }
     }
 
@@ -295,15 +357,5 @@ public final class SerfHealthReconciler {
     private static @Nullable String serfHealth(State state, String node) {
         HealthCheck check = CatalogTable.check(state, node, HealthCheck.SERF_HEALTH);
         return check == null ? null : check.status();
-    }
-
-    private static HealthCheck serfHealth(String node, String status, String output) {
-        return HealthCheck.of(check -> {
-            check.node = node;
-            check.checkId = HealthCheck.SERF_HEALTH;
-            check.name = SERF_NAME;
-            check.status = status;
-            check.output = output;
-        });
     }
 }

@@ -16,7 +16,7 @@ class HealthHistoryTest {
     @AutoClose private final TestServer test = new TestServer();
 
     private void register(String node, String status, String since, String output) {
-        test.register(
+        test.registerAsAgent(
                 """
                 {"Node":"%s","Address":"10.0.0.1","Service":{"ID":"web-1","Service":"web"},
                  "Checks":[{"CheckID":"ping","Name":"Ping","ServiceID":"web-1","Status":"%s",
@@ -72,8 +72,8 @@ class HealthHistoryTest {
     @Test
     void theLeadersClockCountsWhereNobodyTells() {
         Instant before = Instant.now().minusMillis(1);
-        test.register("{\"Node\":\"n1\",\"Address\":\"a\",\"Check\":{\"Name\":\"disk\"}}");
-        test.register(
+        test.registerAsAgent("{\"Node\":\"n1\",\"Address\":\"a\",\"Check\":{\"Name\":\"disk\"}}");
+        test.registerAsAgent(
                 """
                 {"Node":"n1","Address":"a","Checks":[{"Name":"disk","Status":"passing"}]}\
                 """);
@@ -84,7 +84,7 @@ class HealthHistoryTest {
     @Test
     void whatComesAndGoesIsAChange() {
         register("n1", "passing", "2026-01-02T03:04:05.678Z", "ok");
-        test.register(
+        test.registerAsAgent(
                 """
                 {"Node":"n1","Address":"10.0.0.1","Checks":[{"CheckID":"_service_maintenance:web-1",
                  "ServiceID":"web-1","Status":"critical","Notes":"new disk"}]}\

@@ -95,7 +95,7 @@ class JudgeTest {
                                     ? "_node_maintenance"
                                     : "_service_maintenance:" + service
                             : service.isEmpty() ? "serfHealth" : "check:" + service;
-            test.register(
+            test.registerAsAgent(
                     """
                     {"Node": "%s", "Address": "x", "Service": %s, "Checks": [{"CheckID": "%s", "Name": "%s",
                      "ServiceID": "%s", "Status": "%s", "Since": "%s", "Output": "no %d", "Notes": "new disk"}]}
@@ -164,7 +164,7 @@ class JudgeTest {
                     http | on a: curl -X PUT http://127.0.0.1:8500/v1/agent/check/run/http runs the check now
                     """)
     void aCauseHasWhatToDo(String check, String advice) {
-        test.register(
+        test.registerAsAgent(
                 """
                 {"Node": "a", "Address": "x", "Checks": [{"CheckID": "%s", "Status": "critical", "Interval": "10s"}]}
                 """
@@ -280,7 +280,7 @@ class JudgeTest {
             String state,
             String text) {
         if (agent != null) {
-            test.register(
+            test.registerAsAgent(
                     """
                     {"Node": "lb", "Address": "x", "Checks": [{"CheckID": "serfHealth", "Name": "serfHealth", "Status": "%s", "Since": "%s"}]}
                     """

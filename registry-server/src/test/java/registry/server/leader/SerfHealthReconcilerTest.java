@@ -7,9 +7,15 @@ import java.time.Duration;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 import registry.server.TestServer;
+import registry.server.leader.Members.ProbeResult;
 
 class SerfHealthReconcilerTest {
+    private static final String NODE_ID = "11111111-2222-3333-4444-555555555501";
+
     @AutoClose private final TestServer test = new TestServer();
 
     @BeforeEach
@@ -81,18 +87,91 @@ class SerfHealthReconcilerTest {
         assertThat(test.consensus.index()).isEqualTo(index + 1);
     }
 
-    @Test
-    void aNodeThatGossipDoesNotKnowFailsAfterAGraceAndGoesAfterTheReconnectTimeout() {
-        test.members.put("n2", "10.0.0.2", 0, Members.State.ALIVE);
+    /** Makes n2 a passing node that gossip does not know when a new term starts. */
+    private void restartWithoutMember(ProbeResult probeResult) {
+        test.members.put("n2", "10.0.0.2", 0, Members.State.ALIVE, NODE_ID);
         await().until(() -> health("n2").contains("\"passing\""));
+        test.consensus.depose();
         test.members.forget("n2");
-        test.members.put("n3", "10.0.0.3", 0, Members.State.ALIVE);
-        await().until(() -> health("n3").contains("\"passing\""));
+        test.members.respondToProbes("n2", probeResult);
+        test.consensus.elect();
+        await().until(() -> test.members.probes("n2") > 0);
+    }
+
+    /** Advances the clock, and returns when the leader has started another probe of n2. */
+    private void passAndAwaitProbe(int seconds) {
+        int before = test.members.probes("n2");
+        pass(Duration.ofSeconds(seconds));
+        await().until(() -> test.members.probes("n2") > before);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"NOT_FOUND, 6", "AGENT_DOWN, 10"})
+    void unknownNodeTurnsCriticalWhenProbesTimeOutAndIsRemovedLater(
+            ProbeResult result, int timeout) {
+        restartWithoutMember(result);
+        passAndAwaitProbe(timeout - 1);
         assertThat(health("n2")).contains("\"passing\"");
-        pass(Duration.ofSeconds(61));
+
+        passAndAwaitProbe(1);
+
         await().until(() -> health("n2").contains("\"critical\""));
         pass(TestServer.RECONNECT_TIMEOUT);
         await().until(() -> test.text("GET /v1/catalog/node/", "n2").equals("null"));
+    }
+
+    @Test
+    void unknownNodeStaysPassingWhileItResponds() {
+        restartWithoutMember(ProbeResult.RUNNING);
+        passAndAwaitProbe(600);
+        test.members.respondToProbes("n2", ProbeResult.NOT_FOUND);
+        passAndAwaitProbe(600);
+        test.members.respondToProbes("n2", ProbeResult.RUNNING);
+        passAndAwaitProbe(600);
+        passAndAwaitProbe(600);
+        assertThat(health("n2")).contains("\"passing\"");
+    }
+
+    /** A server that was partitioned considers all other members failed. */
+    @ParameterizedTest
+    @EnumSource(names = {"FAILED", "LEFT"})
+    void newLeaderIgnoresOutdatedRecordOfMemberThatResponds(Members.State outdated) {
+        test.members.put("n2", "10.0.0.2", 0, Members.State.ALIVE, NODE_ID);
+        await().until(() -> health("n2").contains("\"passing\""));
+        test.consensus.depose();
+        test.members.put("n2", "10.0.0.2", 0, outdated, NODE_ID);
+        test.members.respondToProbes("n2", ProbeResult.RUNNING);
+
+        test.consensus.elect();
+
+        await().until(() -> test.members.probes("n2") > 0);
+        passAndAwaitProbe(60);
+        assertThat(health("n2")).contains("\"passing\"");
+        test.members.respondToProbes("n2", ProbeResult.NOT_FOUND);
+        passAndAwaitProbe(1);
+        await().until(() -> !health("n2").contains("\"passing\""));
+    }
+
+    /** The agent may still reach the servers after {@code force-leave -prune}. */
+    @Test
+    void nodeThatItsAgentRegistersOutsideOfGossipTurnsCriticalWhenAgentDies() {
+        test.registerAsAgent(
+                """
+                {"Node":"n2","Address":"10.0.0.2","ID":"%s","Service":{"ID":"web","Service":"web"}}\
+                """
+                        .formatted(NODE_ID));
+        await().until(() -> test.members.probes("n2") > 0);
+
+        passAndAwaitProbe(6);
+
+        await().until(() -> test.text("GET /v1/health/service/", "web").contains("\"critical\""));
+    }
+
+    @Test
+    void externalNodeWithIdGetsNoSerfHealth() {
+        test.register(
+                "{\"Node\":\"n2\",\"Address\":\"10.0.0.2\",\"ID\":\"%s\"}".formatted(NODE_ID));
+        assertThat(health("n2")).isEqualTo("[]");
     }
 
     @Test

@@ -116,11 +116,18 @@ final class GossipSocket extends Socket {
                         "its address is in no network of serf_lan_allowed_cidrs");
             }
             Session admitted = answer();
-            if (admitted == null || !hasGreeted(admitted.in())) {
+            IdentityProbe.Identity probed =
+                    admitted == null ? null : IdentityProbe.read(admitted.in());
+            if (admitted == null || (probed == null && !hasGreeted(admitted.in()))) {
                 throw new IOException("not a member, or only a probe");
             }
             if (!Admission.of(sockets.keyring()).admitsToGossip(admitted.key() != null)) {
                 throw new RefusedException("it does not encrypt its gossip, and this node does");
+            }
+            if (probed != null) {
+                IdentityProbe.respond(admitted, sockets.probeResponder.respondTo(probed));
+                end();
+                return false;
             }
             begin(admitted);
             return !isClosed();

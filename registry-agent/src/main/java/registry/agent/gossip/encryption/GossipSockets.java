@@ -22,6 +22,7 @@ import registry.server.encryption.GossipKey;
 import registry.server.encryption.Handshake;
 import registry.server.encryption.Keyring;
 import registry.server.encryption.RefusedException;
+import registry.server.leader.Members.ProbeResult;
 
 /** Makes the TCP connections of gossip, and ends those that use a key when it is removed. */
 public final class GossipSockets extends DefaultSocketFactory {
@@ -41,6 +42,8 @@ public final class GossipSockets extends DefaultSocketFactory {
 
     private final LogLimit refusals = new LogLimit(Duration.ofSeconds(30));
 
+    volatile IdentityProbe.Responder probeResponder = _ -> ProbeResult.NOT_FOUND;
+
     public GossipSockets(Keyring ring) {
         this(ring, HANDSHAKE_TIMEOUT);
     }
@@ -49,6 +52,11 @@ public final class GossipSockets extends DefaultSocketFactory {
         this.ring = ring;
         this.handshakeTimeout = handshakeTimeout;
         ring.onRemoval(this::endAllOf);
+    }
+
+    /** Sets the handler of incoming {@linkplain IdentityProbe identity probes}. */
+    public void onIdentityProbe(IdentityProbe.Responder responder) {
+        probeResponder = responder;
     }
 
     public Keyring keyring() {

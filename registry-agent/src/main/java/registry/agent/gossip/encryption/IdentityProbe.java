@@ -1,0 +1,110 @@
+package registry.agent.gossip.encryption;
+
+import java.io.BufferedOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.ConnectException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import org.apache.commons.io.IOUtils;
+import org.jspecify.annotations.Nullable;
+import registry.server.encryption.Handshake;
+import registry.server.encryption.Handshake.Session;
+import registry.server.encryption.Keyring;
+import registry.server.leader.Members.ProbeResult;
+
+/**
+ * A request on the gossip port that checks whether a particular node is running at an address.
+ *
+ * <p>The probe changes neither member table. A server that was restored from a production snapshot
+ * can therefore probe production nodes without joining them.
+ *
+ * <pre>
+ * client   gossip handshake, if it encrypts; "RGID", node ID, datacenter, cluster ID
+ * server   "RGID", the name of the {@link ProbeResult}
+ * </pre>
+ */
+public final class IdentityProbe {
+    private static final byte[] MAGIC = "RGID".getBytes(StandardCharsets.US_ASCII);
+    private static final int CONNECT_TIMEOUT_MILLIS = 1_500;
+    private static final Duration TOTAL_TIMEOUT = Duration.ofSeconds(3);
+
+    /**
+     * The identity of a node.
+     *
+     * @param clusterId empty if the node does not know its cluster yet, which matches any cluster
+     */
+    public record Identity(String nodeId, String datacenter, String clusterId) {
+        public boolean matches(Identity other) {
+            return nodeId.equalsIgnoreCase(other.nodeId)
+                    && datacenter.equals(other.datacenter)
+                    && (clusterId.isEmpty()
+                            || other.clusterId.isEmpty()
+                            || clusterId.equals(other.clusterId));
+        }
+    }
+
+    /** The local node's side of a probe. */
+    public interface Responder {
+        ProbeResult respondTo(Identity expected);
+    }
+
+    private IdentityProbe() {}
+
+    /** Probes an address. Blocks for three seconds at most. */
+    public static ProbeResult send(InetSocketAddress address, Identity expected, Keyring keyring) {
+        try (var socket = new Socket()) {
+            GossipSockets.later(TOTAL_TIMEOUT, () -> IOUtils.closeQuietly(socket));
+            socket.connect(address, CONNECT_TIMEOUT_MILLIS);
+            Session session =
+                    keyring.speaksPlain()
+                            ? new Session(
+                                    socket.getInputStream(),
+                                    new BufferedOutputStream(socket.getOutputStream()),
+                                    null)
+                            : Handshake.dial(
+                                    Handshake.Context.GOSSIP,
+                                    List.of(keyring.primary()),
+                                    socket.getInputStream(),
+                                    socket.getOutputStream());
+            var out = new DataOutputStream(session.out());
+            out.write(MAGIC);
+            out.writeUTF(expected.nodeId());
+            out.writeUTF(expected.datacenter());
+            out.writeUTF(expected.clusterId());
+            out.flush();
+            var in = new DataInputStream(session.in());
+            return Arrays.equals(in.readNBytes(MAGIC.length), MAGIC)
+                    ? ProbeResult.valueOf(in.readUTF())
+                    : ProbeResult.NOT_FOUND;
+        } catch (ConnectException refused) {
+            return ProbeResult.AGENT_DOWN;
+        } catch (IOException | IllegalArgumentException e) {
+            return ProbeResult.NOT_FOUND;
+        }
+    }
+
+    /** Reads a probe, or returns null and consumes nothing if the connection is not one. */
+    static @Nullable Identity read(InputStream stream) throws IOException {
+        stream.mark(MAGIC.length);
+        if (!Arrays.equals(stream.readNBytes(MAGIC.length), MAGIC)) {
+            stream.reset();
+            return null;
+        }
+        var in = new DataInputStream(stream);
+        return new Identity(in.readUTF(), in.readUTF(), in.readUTF());
+    }
+
+    static void respond(Session session, ProbeResult result) throws IOException {
+        var out = new DataOutputStream(new BufferedOutputStream(session.out()));
+        out.write(MAGIC);
+        out.writeUTF(result.name());
+        out.flush();
+    }
+}

@@ -1,0 +1,121 @@
+package registry.server.leader;
+
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import registry.api.Node;
+import registry.server.leader.Members.ProbeResult;
+import registry.server.state.Keys;
+
+/**
+ * Probes nodes in the background when the leader cannot rely on gossip for them.
+ *
+ * <p>The caller polls in rounds: it queries each node of interest and then calls {@link #endRound}.
+ * A node is probed about once per second until a round omits it. Not thread-safe.
+ */
+final class NodeProber {
+    private static final Duration PROBE_INTERVAL = Duration.ofSeconds(1);
+
+    // The same timeouts as in the gossip failure detector.
+    private static final Duration NOT_FOUND_TIMEOUT = Duration.ofSeconds(6);
+    private static final Duration AGENT_DOWN_TIMEOUT = Duration.ofSeconds(10);
+
+    private static final int MAX_CONCURRENT_PROBES = 512;
+
+    private final Members members;
+    private final LongSupplier nanoTime;
+    private final Semaphore slots = new Semaphore(MAX_CONCURRENT_PROBES);
+    private Map<String, Target> previousRound = new HashMap<>();
+    private Map<String, Target> thisRound = new HashMap<>();
+
+    /** The probes of one node. Times are the values of {@link #nanoTime} when a probe started. */
+    private static final class Target {
+        @Nullable CompletableFuture<ProbeResult> running;
+        long lastStart;
+
+        /** The result of the last completed probe, or null if none has completed. */
+        @Nullable ProbeResult lastResult;
+
+        long firstFailure;
+        long lastFailure;
+
+        boolean isFailing() {
+            return lastResult != null && lastResult != ProbeResult.RUNNING;
+        }
+    }
+
+    NodeProber(Members members, LongSupplier nanoTime) {
+        this.members = members;
+        this.nanoTime = nanoTime;
+    }
+
+    /** Returns whether the last probe of the node failed. */
+    boolean isFailing(Node node) {
+        return poll(node).isFailing();
+    }
+
+    /** Returns whether all probes of the node have failed for longer than a restart takes. */
+    boolean hasTimedOut(Node node) {
+        Target target = poll(node);
+        Duration timeout =
+                target.lastResult == ProbeResult.AGENT_DOWN
+                        ? AGENT_DOWN_TIMEOUT
+                        : NOT_FOUND_TIMEOUT;
+        return target.isFailing() && target.lastFailure - target.firstFailure >= timeout.toNanos();
+    }
+
+    /**
+     * Forgets the nodes that were not queried in this round.
+     *
+     * @return whether any node is still being probed
+     */
+    boolean endRound() {
+        previousRound = thisRound;
+        thisRound = new HashMap<>();
+        return !previousRound.isEmpty();
+    }
+
+    /** Forgets all results. */
+    void clear() {
+        previousRound.clear();
+        thisRound.clear();
+    }
+
+    /** Records the result of a completed probe, and starts the next one if it is due. */
+    private Target poll(Node node) {
+        Target target =
+                thisRound.computeIfAbsent(
+                        Keys.fold(node.node()),
+                        name -> previousRound.getOrDefault(name, new Target()));
+        if (target.running != null && target.running.isDone()) {
+            if (!target.isFailing()) {
+                target.firstFailure = target.lastStart;
+            }
+            target.lastFailure = target.lastStart;
+            target.lastResult = target.running.join();
+            target.running = null;
+        }
+        long now = nanoTime.getAsLong();
+        boolean isDue =
+                target.lastResult == null || now - target.lastStart >= PROBE_INTERVAL.toNanos();
+        if (target.running == null && isDue) {
+            target.lastStart = now;
+            target.running =
+                    CompletableFuture.supplyAsync(() -> probe(node), Thread::startVirtualThread);
+        }
+        return target;
+    }
+
+    private ProbeResult probe(Node node) {
+        slots.acquireUninterruptibly();
+        try {
+            return members.probe(node);
+        } finally {
+            slots.release();
+        }
+    }
+}
