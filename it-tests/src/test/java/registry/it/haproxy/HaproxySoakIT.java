@@ -43,10 +43,6 @@ final class HaproxySoakIT {
     private static final int MAX_INSTANCES = 6;
     private static final int CLIENTS_PER_PROTOCOL = 3;
 
-    /** An instance keeps running after it has left, so that late traffic to it is noticed. */
-    private static final Duration SHUTDOWN_DELAY =
-            TrafficAudit.REMOVAL_MARGIN.plus(DRAIN).plusSeconds(5);
-
     private static final String TCP_SERVICE = "db";
     private static final List<String> SERVICES = List.of("shop", "api", TCP_SERVICE);
 
@@ -59,7 +55,9 @@ final class HaproxySoakIT {
     private final TrafficAudit audit = new TrafficAudit(DRAIN);
     private final int tcpPort = Ports.free(1)[0];
     private final Map<String, List<EchoBackend>> instances = new HashMap<>();
-    private final Deque<Departed> departed = new ArrayDeque<>();
+
+    /** Instances that have left. They keep running, so that late traffic to them is noticed. */
+    private final Deque<EchoBackend> departed = new ArrayDeque<>();
 
     /** The ports of stopped instances. Any service may get them next. */
     private final Deque<Integer> freedPorts = new ArrayDeque<>();
@@ -71,8 +69,6 @@ final class HaproxySoakIT {
     private int serverTimeoutSeconds = 100;
     private int shopGeneration;
     private volatile boolean stopped;
-
-    private record Departed(EchoBackend backend, Instant shutdownAt) {}
 
     @Test
     void clientsSeeOnlyAllowedFailures() throws Exception {
@@ -101,7 +97,7 @@ final class HaproxySoakIT {
             for (EchoBackend backend :
                     Stream.concat(
                                     instances.values().stream().flatMap(List::stream),
-                                    departed.stream().map(Departed::backend))
+                                    departed.stream())
                             .toList()) {
                 backend.close();
             }
@@ -177,7 +173,7 @@ final class HaproxySoakIT {
                 agent.kill();
                 agent.restart();
             }
-            default -> restartCompanion();
+            default -> audit.restarting(this::restartCompanion);
         }
     }
 
@@ -193,7 +189,7 @@ final class HaproxySoakIT {
         }
         EchoBackend backend = running.remove(random.nextInt(running.size()));
         audit.leaving(backend.name());
-        departed.add(new Departed(backend, Instant.now().plus(SHUTDOWN_DELAY)));
+        departed.add(backend);
         switch (random.nextInt(3)) {
             case 0 -> {
                 record("kill " + backend.name());
@@ -239,8 +235,8 @@ final class HaproxySoakIT {
     }
 
     private void stopDepartedInstances() throws IOException {
-        while (!departed.isEmpty() && departed.peek().shutdownAt().isBefore(Instant.now())) {
-            EchoBackend backend = departed.remove().backend();
+        while (!departed.isEmpty() && audit.hasObserved(departed.peek().name())) {
+            EchoBackend backend = departed.remove();
             backend.close();
             freedPorts.add(backend.port());
         }

@@ -20,7 +20,7 @@ import registry.it.haproxy.EchoClient.StreamRefusedException;
  */
 final class TrafficAudit {
     /** How long an instance may receive traffic after it should have stopped, on a busy host. */
-    static final Duration REMOVAL_MARGIN = Duration.ofSeconds(20);
+    private static final Duration REMOVAL_MARGIN = Duration.ofSeconds(20);
 
     private final Duration drain;
     private final Map<String, Instant> leftAt = new ConcurrentHashMap<>();
@@ -31,6 +31,11 @@ final class TrafficAudit {
     private final Queue<Rename> renames = new ConcurrentLinkedQueue<>();
     private final Map<String, Long> counts = new ConcurrentSkipListMap<>();
     private final Queue<String> violations = new ConcurrentLinkedQueue<>();
+
+    /** The time by which each instance that has left must receive no new requests. */
+    private final Map<String, Instant> removalDeadlines = new ConcurrentHashMap<>();
+
+    private volatile boolean restarting;
 
     private record Rename(String service, Instant from, Instant to) {}
 
@@ -54,7 +59,23 @@ final class TrafficAudit {
 
     /** Records that an instance is about to be deregistered or put into maintenance. */
     void leaving(String instance) {
-        leftAt.putIfAbsent(instance, Instant.now());
+        leftAt.put(instance, Instant.now());
+        removalDeadlines.put(instance, Instant.now().plus(REMOVAL_MARGIN));
+    }
+
+    /** Returns whether late traffic to an instance that has left would have been noticed by now. */
+    boolean hasObserved(String instance) {
+        return removalDeadlines.get(instance).plus(drain).plusSeconds(5).isBefore(Instant.now());
+    }
+
+    /** Records a restart of {@code registry-haproxy}, during which HAProxy gets no updates. */
+    void restarting(Action restart) throws IOException {
+        Instant from = Instant.now();
+        restarting = true;
+        restart.run();
+        Duration downtime = Duration.between(from, Instant.now());
+        removalDeadlines.replaceAll((_, deadline) -> deadline.plus(downtime));
+        restarting = false;
     }
 
     void killing(String instance, Action kill) throws IOException {
@@ -74,12 +95,11 @@ final class TrafficAudit {
 
     void succeeded(Message message, String instance) {
         count(message.protocol() + " ok");
-        Duration allowed = message.peer() == null ? REMOVAL_MARGIN : REMOVAL_MARGIN.plus(drain);
-        Instant left = leftAt.get(instance);
+        Instant sent = message.peer() == null ? message.sent() : message.sent().minus(drain);
         if (!isOf(message.service(), instance)) {
             violation(message, "response from " + instance);
-        } else if (left != null && message.sent().isAfter(left.plus(allowed))) {
-            violation(message, "response from " + instance + ", which left at " + left);
+        } else if (!restarting && sent.isAfter(removalDeadlines.getOrDefault(instance, Instant.MAX))) {
+            violation(message, "response from " + instance + ", which left at " + leftAt.get(instance));
         }
     }
 
