@@ -102,11 +102,7 @@ public record HealthAnswer(
             String id = entry.path("Service").path("ID").asText();
             String name = Printable.of(node + "/" + id);
             try {
-                InstanceAddress address = validate(entry, service);
-                if (address.isHostname() && !hasMeta(entry, service)) {
-                    continue; // The names of instances that are not selected are not resolved.
-                }
-                Endpoint endpoint = address.resolve(resolved);
+                Endpoint endpoint = validate(entry, service).resolve(resolved);
                 Optional<DesiredServer> member = member(entry, endpoint, name, service);
                 if (member.isPresent()) {
                     members.merge(
@@ -120,7 +116,10 @@ public record HealthAnswer(
                     }
                 }
             } catch (IllegalArgumentException e) {
-                skipped.add(new SkippedInstance(name, String.valueOf(e.getMessage())));
+                // An instance that the service does not select may have any address.
+                if (hasMeta(entry, service)) {
+                    skipped.add(new SkippedInstance(name, String.valueOf(e.getMessage())));
+                }
             }
         }
         // Answers come in any order; the same set shall always give the same file.

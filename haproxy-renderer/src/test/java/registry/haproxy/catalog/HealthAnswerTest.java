@@ -306,4 +306,41 @@ class HealthAnswerTest {
                 .extracting(SkippedInstance::name)
                 .containsExactly("n1/bad", "n1/missing");
     }
+
+    @Test
+    void doesNotReportInstancesThatAreNotSelected() throws IOException {
+        String selection = "meta: {role: admin}\nport_from_meta: admin";
+        assertThat(parse(selection, plain("a", "10.0.0.1", "80")).skipped()).isEmpty();
+    }
+
+    private static String candidate(String id, String address, int passingIndex, int modifyIndex) {
+        String more = ",\"ModifyIndex\":%d},\"Checks\":[],\"PassingIndex\":%d";
+        return entry(id, address, "80", more.formatted(modifyIndex, passingIndex));
+    }
+
+    @Test
+    void choosesWriterThatHasBeenEligibleLongest() throws IOException {
+        String[] entries = {
+            candidate("invalid", "0.0.0.0", 1, 1),
+            candidate("recovered", "10.0.0.1", 9, 2),
+            candidate("retagged", "10.0.0.2", 3, 8),
+            candidate("steady", "10.0.0.3", 4, 4)
+        };
+        assertThat(parse("single_writer: true", entries).members())
+                .extracting(DesiredServer::name)
+                .containsExactly("n1/retagged");
+        assertThat(parse("single_writer: true\ntags: [rw]", entries).members())
+                .extracting(DesiredServer::name)
+                .containsExactly("n1/steady");
+    }
+
+    @Test
+    void choosesNoOtherWriterWhenItsNameDoesNotResolve() throws IOException {
+        HealthAnswer answer =
+                parse(
+                        "single_writer: true\nhostnames: true",
+                        candidate("writer", "unknown.example", 1, 1),
+                        candidate("standby", "10.0.0.1", 2, 2));
+        assertThat(answer.members()).isEmpty();
+    }
 }

@@ -98,8 +98,11 @@ final class TrafficAudit {
         Instant sent = message.peer() == null ? message.sent() : message.sent().minus(drain);
         if (!isOf(message.service(), instance)) {
             violation(message, "response from " + instance);
-        } else if (!restarting && sent.isAfter(removalDeadlines.getOrDefault(instance, Instant.MAX))) {
-            violation(message, "response from " + instance + ", which left at " + leftAt.get(instance));
+        } else if (!restarting
+                && sent.isAfter(removalDeadlines.getOrDefault(instance, Instant.MAX))) {
+            violation(
+                    message,
+                    "response from " + instance + ", which left at " + leftAt.get(instance));
         }
     }
 

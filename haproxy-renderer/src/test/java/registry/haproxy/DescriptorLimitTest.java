@@ -1,0 +1,34 @@
+package registry.haproxy;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import org.junit.jupiter.api.Test;
+import registry.haproxy.config.InputReader;
+
+/** HAProxy counts a file descriptor for each slot, whether or not the slot is in use. */
+final class DescriptorLimitTest extends CompanionSite {
+    @Test
+    void haproxyStartsWhenUnusedSlotsExceedItsDescriptorLimit() throws IOException {
+        Path limited = folder.resolve("limited-haproxy");
+        Files.writeString(
+                limited, "#!/bin/sh\nulimit -n 250\nexec " + RealHaproxy.binary() + " \"$@\"\n");
+        Files.setPosixFilePermissions(limited, PosixFilePermissions.fromString("rwx------"));
+        for (int number = 1; number <= 100; number++) {
+            registry.put("web", "w" + number, "127.0.1." + number, 9);
+        }
+        String text =
+                text("web: {bind: '127.0.0.1:%d', check: {interval: 1m}}".formatted(frontend))
+                        .replace(RealHaproxy.binary(), limited + "\n  max_connections: 30");
+
+        start(InputReader.parse(folder.resolve("input.yaml"), text));
+
+        await().atMost(60, SECONDS).until(() -> loaded() > 0);
+        assertThat(file()).contains("server srv200 ").doesNotContain("server srv201 ");
+    }
+}
