@@ -1,10 +1,10 @@
 package registry.agent.gossip;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.UUID;
 
 /**
  * Records that would replace or redefine a live member, for example with another address.
@@ -22,19 +22,30 @@ import java.util.UUID;
 final class Displacements {
     static final long REFUTATION_TIMEOUT_MILLIS = 2_000;
 
+    /**
+     * A member whose clock is behind by this much still accepts, and refutes, every held record.
+     */
+    private static final long MAX_CLOCK_SKEW_MILLIS = Duration.ofDays(365).toMillis();
+
     private record Held(MemberRecord update, MemberRecord holder, long deadline) {}
 
     private final LocalNode node;
-    private final Map<UUID, Held> byHolder = new LinkedHashMap<>();
+    private final Map<String, Held> byHolder = new LinkedHashMap<>();
 
     Displacements(LocalNode node) {
         this.node = node;
     }
 
-    /** Holds a record back. Returns false if another record is already held for this member. */
+    /**
+     * Holds a record back. Returns false if the record is dropped instead, because another one is
+     * already held for this member, or because the member might be unable to refute it.
+     */
     boolean hold(MemberRecord update, MemberRecord holder) {
+        if (!update.isWellFormed(node.clock.wall() - MAX_CLOCK_SKEW_MILLIS)) {
+            return false;
+        }
         long deadline = node.clock.now() + REFUTATION_TIMEOUT_MILLIS;
-        return byHolder.putIfAbsent(holder.process(), new Held(update, holder, deadline)) == null;
+        return byHolder.putIfAbsent(holder.name(), new Held(update, holder, deadline)) == null;
     }
 
     /** Removes and returns the records that were not refuted and may now be applied. */
@@ -44,7 +55,7 @@ final class Displacements {
                 .removeIf(held -> {
                     MemberRecord current =
                             node.table
-                                    .ofProcess(held.holder.process())
+                                    .find(held.holder.name())
                                     .filter(MemberRecord::lives)
                                     .orElse(null);
                     if (current != null && current.incarnation() > held.update.incarnation()) {

@@ -344,8 +344,13 @@ public final class JGroupsMembership implements Membership {
                 .collect(toSet());
     }
 
+    @Override
+    public Optional<Peer> rival() {
+        return Optional.ofNullable(node.olderRival).map(MemberRecord::peer);
+    }
+
     /**
-     * Returns how many of the addresses do not belong to another datacenter.
+     * * Returns how many of the addresses do not belong to another datacenter.
      *
      * @throws ApiException with Consul's message if all of them do
      */
@@ -477,13 +482,23 @@ public final class JGroupsMembership implements Membership {
     @Override
     public ProbeResult probe(Node target) {
         int port = table.find(target.node()).map(MemberRecord::port).orElse(config.port());
-        InetSocketAddress address;
+        InetAddress host;
         try {
-            address = new InetSocketAddress(InetAddress.ofLiteral(target.address()), port);
+            host = InetAddress.ofLiteral(target.address());
         } catch (IllegalArgumentException notAnIpAddress) {
             return ProbeResult.NOT_FOUND;
         }
-        return IdentityProbe.send(address, identityInThisCluster(target.id()), config.keyring());
+        IdentityProbe.Identity expected = identityInThisCluster(target.id());
+        // The port in a member record may be forged, so the usual port is tried as well.
+        if (port != config.port()
+                && IdentityProbe.send(
+                                new InetSocketAddress(host, config.port()),
+                                expected,
+                                config.keyring())
+                        == ProbeResult.RUNNING) {
+            return ProbeResult.RUNNING;
+        }
+        return IdentityProbe.send(new InetSocketAddress(host, port), expected, config.keyring());
     }
 
     private ProbeResult respondToProbe(IdentityProbe.Identity expected) {

@@ -25,6 +25,9 @@ final class LocalNode {
     /** Whether heartbeats of a neighbour that answers do not come. Any thread may read it. */
     volatile boolean lacksUdp;
 
+    /** The process that has this node's name or ID and has run longer. Any thread may read it. */
+    volatile @Nullable MemberRecord olderRival;
+
     private final List<Output> outputs = new ArrayList<>();
     private MemberRecord record;
 

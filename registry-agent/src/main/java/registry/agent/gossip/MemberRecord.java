@@ -11,6 +11,7 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import registry.api.Member;
 import registry.api.json.Json;
+import registry.api.net.IpText;
 import registry.server.leader.Members;
 import registry.server.leader.Members.Peer;
 import registry.server.leader.Members.State;
@@ -62,8 +63,11 @@ record MemberRecord(
 
     /** Returns whether a record that was received from the network may be used at all. */
     boolean isWellFormed(long wallMillis) {
+        InetSocketAddress at = at();
+        // Each address has one spelling, so that it counts once wherever addresses are limited.
         return !name.isBlank()
-                && at() != null
+                && at != null
+                && address.equals(IpText.shortest(at.getAddress()))
                 && rpcPort >= 0
                 && rpcPort <= MAX_PORT
                 && incarnation <= wallMillis + INCARNATION_MARGIN_MILLIS;

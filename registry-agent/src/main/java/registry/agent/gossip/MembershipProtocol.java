@@ -65,9 +65,6 @@ class MembershipProtocol {
     /** The last process that was said to have this node's name or ID. */
     private @Nullable MemberRecord rival;
 
-    /** The process that has this node's name and responded that it has run longer. */
-    private @Nullable UUID olderRival;
-
     /** Whether this node has started and no server has acknowledged its record yet. */
     private boolean awaitsServerAck;
 
@@ -329,6 +326,7 @@ class MembershipProtocol {
         detector.onAck(from);
         if (awaitsServerAck && table.ofProcess(from).filter(MemberRecord::server).isPresent()) {
             awaitsServerAck = false;
+            nameConflict.accept();
             node.act(new Output.Announced());
         }
         if (leaveAcks.remove(from) && leaveAcks.isEmpty()) {
@@ -616,9 +614,9 @@ class MembershipProtocol {
         } else {
             // The sender may not know yet that the other is dead, so the other is asked itself.
             dissemination.greet(update);
-            if (!node.isStarting()
-                    && !update.process().equals(olderRival)
-                    && node.refutes(update)) {
+            MemberRecord older = node.olderRival;
+            boolean hasYielded = older != null && older.process().equals(update.process());
+            if (!node.isStarting() && !hasYielded && node.refutes(update)) {
                 announce();
             }
             nameConflict.doubted(time());
@@ -641,7 +639,7 @@ class MembershipProtocol {
             }
             return;
         }
-        olderRival = record.process();
+        node.olderRival = record;
         if (nameConflict.claimed(time())) {
             node.act(new Output.GiveUp(record.refusal()));
         } else if (nameConflict.isAccepted()) {

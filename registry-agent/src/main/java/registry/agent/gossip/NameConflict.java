@@ -62,6 +62,13 @@ final class NameConflict {
         }
     }
 
+    /**
+     * Records that a server has stored this node's record. From then on, the node keeps running.
+     */
+    synchronized void accept() {
+        accepted = true;
+    }
+
     synchronized boolean hasMetOthers() {
         return metOthers;
     }
@@ -93,7 +100,7 @@ final class NameConflict {
     }
 
     /**
-     * Whether the start may go on: nobody disputes the name. From then on it is this node's.
+     * Returns whether the startup may continue, because no other process disputes the name.
      *
      * @param others whether there are other members
      * @param since when this node came to them
@@ -104,7 +111,7 @@ final class NameConflict {
         if (!greeted || disputed) {
             return false;
         }
-        accepted |= others;
+
         metOthers |= others;
         return true;
     }

@@ -5,6 +5,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -63,6 +64,17 @@ public final class ClusterBinding implements AutoCloseable {
 
     private volatile Selection selection;
 
+    /** The RPC addresses of the voters, as the cluster's servers last reported them. */
+    private volatile List<String> voters;
+
+    /** The content of the file. */
+    private record Stored(Selection selection, List<String> voters) {
+        static final Stored NONE = new Stored(Selection.NONE, List.of());
+    }
+
+    /** The last content that was queued for writing. Only the binding's thread uses it. */
+    private Stored stored;
+
     /**
      * Reads the stored cluster ID and starts to follow gossip.
      *
@@ -78,7 +90,9 @@ public final class ClusterBinding implements AutoCloseable {
             Keyring keys) {
         this.file = file;
         this.members = members;
-        selection = read(file);
+        stored = read(file);
+        selection = stored.selection();
+        voters = stored.voters();
         selector = new ClusterSelector(selection, System.nanoTime());
         transport = new Transport(this::clusterId, tls, keys);
         monitor = new ServerMonitor(transport, datacenter, nodeId, changed::release);
@@ -86,18 +100,18 @@ public final class ClusterBinding implements AutoCloseable {
         thread.start();
     }
 
-    private static Selection read(@Nullable Path file) {
+    private static Stored read(@Nullable Path file) {
         if (file == null || !Files.exists(file)) {
-            return Selection.NONE;
+            return Stored.NONE;
         }
         try {
-            return Json.read(Files.readAllBytes(file), Selection.class);
+            return Json.read(Files.readAllBytes(file), Stored.class);
         } catch (IOException | UncheckedIOException e) {
             log.warn(
                     "failed to read the cluster ID, using the cluster at the join address: file={} error=\"{}\"",
                     file,
                     DurableFiles.reason(e));
-            return Selection.NONE;
+            return Stored.NONE;
         }
     }
 
@@ -109,6 +123,28 @@ public final class ClusterBinding implements AutoCloseable {
     /** Returns the transport that connects only to this cluster. This object closes it. */
     Transport transport() {
         return transport;
+    }
+
+    /**
+     * Returns the RPC addresses at which the cluster's servers may be: those that gossip proposes,
+     * and the known voters, which forged gossip cannot hide. An agent that is not in a gossip pool
+     * does not use the voters, because no member would notice its failure.
+     */
+    Map<String, Members.State> serverAddresses() {
+        Map<String, Members.State> addresses = ServerMonitor.proposedAddresses(members);
+        if (members.all().size() > 1) {
+            voters.forEach(address -> addresses.putIfAbsent(address, Members.State.FAILED));
+        }
+        return addresses;
+    }
+
+    /** Records the voters that a server of the cluster has reported. Does not block. */
+    void setVoters(List<String> addresses) {
+        List<String> sorted = addresses.stream().sorted().toList();
+        if (!sorted.isEmpty() && !sorted.equals(voters)) {
+            voters = sorted;
+            changed.release();
+        }
     }
 
     /** Calls the listener now, and again whenever the cluster ID changes. It must not block. */
@@ -183,21 +219,23 @@ public final class ClusterBinding implements AutoCloseable {
     private boolean update() {
         List<Members.Peer> all = members.all();
         selector.update(all, members.joinTargets(), monitor.responses(), System.nanoTime());
-        Selection before = selection;
-        Selection next = selector.selection();
-        if (!next.equals(before)) {
-            selection = next;
-            fileWriter.execute(() -> write(next));
-        }
-        if (!next.clusterId().equals(before.clusterId())) {
+        String before = clusterId();
+        selection = selector.selection();
+        if (!clusterId().equals(before)) {
+            voters = List.of();
             listeners.forEach(Runnable::run);
         }
+        var next = new Stored(selection, voters);
+        if (!next.equals(stored)) {
+            stored = next;
+            fileWriter.execute(() -> write(next));
+        }
         boolean isSettled = selector.isSettled(all);
-        monitor.poll(isSettled ? Set.of() : ServerMonitor.proposedAddresses(all).keySet());
+        monitor.poll(isSettled ? Set.of() : serverAddresses().keySet());
         return isSettled;
     }
 
-    private void write(Selection next) {
+    private void write(Stored next) {
         try {
             if (file != null) {
                 DurableFiles.replace(file, Json.write(next));
@@ -219,7 +257,7 @@ public final class ClusterBinding implements AutoCloseable {
             Thread.currentThread().interrupt();
         }
 
-        fileWriter.execute(() -> write(Selection.NONE));
+        fileWriter.execute(() -> write(Stored.NONE));
         fileWriter.close();
     }
 

@@ -131,7 +131,9 @@ public class RpcClient extends Router {
     private RpcClient(
             Members members, Transport transport, String nodeId, @Nullable ClusterBinding binding) {
         this(
-                () -> ServerMonitor.proposedAddresses(members.all()),
+                binding == null
+                        ? () -> ServerMonitor.proposedAddresses(members)
+                        : binding::serverAddresses,
                 members::isJoining,
                 () -> members.all().size(),
                 transport,
@@ -179,6 +181,10 @@ public class RpcClient extends Router {
 
     @Override
     protected long checkServers(boolean quiet) {
+        ClusterBinding selected = binding;
+        if (selected != null) {
+            selected.setVoters(heard(RemoteServer.Status::peers));
+        }
         follow();
         boolean all = !quiet && pendingCalls() > 0 || leader().isEmpty();
         int next = turn++ % Math.max(1, known.size());
@@ -194,17 +200,12 @@ public class RpcClient extends Router {
                 : PROBE_MILLIS;
     }
 
-    /**
-     * Removes servers that have left or moved, but only after their connection has ended, because
-     * gossip can be forged. A server that has only failed may return at any time.
-     */
+    /** Removes servers that have left or moved. One that has only failed may return at any time. */
     final synchronized void follow() {
         Map<String, Members.State> servers = members.get();
         known.values()
                 .removeIf(server -> {
-                    boolean gone =
-                            !servers.containsKey(server.address)
-                                    && !(to.isEmpty() && server.remote.isConnected());
+                    boolean gone = !servers.containsKey(server.address);
                     if (gone) {
                         server.remote.close();
                     }

@@ -2,6 +2,7 @@ package registry.agent.token;
 
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -28,6 +29,11 @@ public final class AnnouncedMembers implements Members {
     @Override
     public Set<String> joinTargets() {
         return members.joinTargets();
+    }
+
+    @Override
+    public Optional<Peer> rival() {
+        return members.rival();
     }
 
     @Override

@@ -46,6 +46,7 @@ class ForgedRecordsTest {
         List<Map<String, Object>> counters =
                 List.of(
                         Map.of("Version", Long.MAX_VALUE),
+                        Map.of("Incarnation", HIGHEST_INCARNATION / 2),
                         Map.of("Incarnation", HIGHEST_INCARNATION),
                         Map.of("Incarnation", Long.MAX_VALUE));
         List<Arguments> all = new ArrayList<>();
@@ -98,6 +99,37 @@ class ForgedRecordsTest {
                     .as("%s", observer)
                     .isEqualTo(victim.find("n1"));
         }
+    }
+
+    @Test
+    void forgedRestartDoesNotReleaseHeldRecord() {
+        var simulation = new Simulation(1, false);
+        simulation.start(simulation.add("n1", "n1"));
+        simulation.start(simulation.add("n2", "n2"));
+        simulation.runUntil(FORGED_AT_MILLIS);
+        Simulation.Process observer = simulation.machines.get("n2").process;
+        MemberRecord real = observer.table.find("n1").orElseThrow();
+        MemberRecord left =
+                TestRecords.forge(
+                        real,
+                        Map.of(
+                                "Via",
+                                new UUID(7, 7),
+                                "State",
+                                "LEFT",
+                                "Incarnation",
+                                real.incarnation() + 2));
+        MemberRecord restart =
+                TestRecords.forge(
+                        real, Map.of("Via", new UUID(8, 8), "Incarnation", real.incarnation() + 1));
+
+        observer.take(
+                new Input.Message(
+                        new UUID(6, 6), GossipMessage.of(null, 0, List.of(left, restart))));
+
+        assertThat(observer.table.find("n1").orElseThrow().lives()).isTrue();
+        simulation.runUntil(END_MILLIS);
+        assertThat(observer.table.find("n1").orElseThrow().hasSameIdentity(real)).isTrue();
     }
 
     /** A node that has just started cannot tell which of two records is forged. */

@@ -56,7 +56,16 @@ class NameConflictTest {
     void aNodeThatWasAcceptedGoesOn() {
         check.welcome();
         assertThat(passes()).isTrue();
+        check.accept();
         assertThat(claims(100)).containsOnly(false);
+    }
+
+    /** Two clones that start together both pass the check, but a server stores only one of them. */
+    @Test
+    void nodeThatNoServerHasAcceptedGivesWay() {
+        check.welcome();
+        assertThat(passes()).isTrue();
+        assertThat(claims(100)).contains(true);
     }
 
     /** It began alone, as it may when the others answer too late. */

@@ -367,7 +367,8 @@ class RpcClientTest {
         await().until(() -> client.leader().equals(s1.address));
         s2.leader = s2.address;
         assertThat(client.write("PUT /v1/catalog/deregister", "").found()).isTrue();
-        assertThat(s1.ids).hasSize(1).doesNotContainNull().isEqualTo(s2.ids);
+        assertThat(s1.ids).hasSize(1).doesNotContainNull();
+        assertThat(s2.ids).containsExactly(s1.ids.getFirst().asRetry());
         client.write("PUT /v1/catalog/deregister", "");
         assertThat(s2.ids.get(1).number()).isEqualTo(2);
         assertThat(s2.ids.get(1).oldest()).isEqualTo(2);

@@ -158,7 +158,7 @@ public final class ClusterConsensus implements Consensus {
                 config.nodeName(),
                 directory.ownAddress(),
                 facts,
-                disk.predecessors(),
+                succession.claims(disk.predecessors()),
                 !ofRaft(now -> now.members().leaderId(), "").isEmpty(),
                 ofRaft(now -> now.members().peers(), List.<Peer>of()).stream()
                         .map(Peer::id)
@@ -219,6 +219,11 @@ public final class ClusterConsensus implements Consensus {
                         .ifPresent(others::add);
             }
         }
+        clusterAtJoinAddresses()
+                .ifPresent(cluster ->
+                        others.removeIf(other ->
+                                !other.clusterId().isEmpty()
+                                        && !other.clusterId().equals(cluster)));
         boolean mayFoundAlone = !seeks || hasSoughtLongEnough(others);
         Step step =
                 Bootstrap.next(facts(), others, mayFoundAlone, () -> UUID.randomUUID().toString());
@@ -256,6 +261,25 @@ public final class ClusterConsensus implements Consensus {
             }
         }
         return false;
+    }
+
+    /**
+     * Returns the cluster that all join addresses lead to. Other clusters in gossip then do not
+     * keep this server from joining. A server that has cast a bootstrap vote has no choice.
+     */
+    private Optional<String> clusterAtJoinAddresses() {
+        Set<String> joinTargets = members.joinTargets();
+        List<String> clusters =
+                members.all().stream()
+                        .filter(member ->
+                                member.state() == State.ALIVE && joinTargets.contains(member.id()))
+                        .map(Members.Peer::clusterId)
+                        .filter(id -> !id.isEmpty())
+                        .distinct()
+                        .toList();
+        return clusters.size() == 1 && disk.founders().isEmpty()
+                ? Optional.of(clusters.getFirst())
+                : Optional.empty();
     }
 
     /** Of several that all look for a cluster, one gives up first. */
@@ -300,7 +324,8 @@ public final class ClusterConsensus implements Consensus {
             voters.follow();
             return false;
         }
-        return !group.isReadyLeader() || voters.change(group);
+        // Removing the recovered server from the voters would disprove a true claim.
+        return !group.isReadyLeader() || !succession.hasPendingClaim() && voters.change(group);
     }
 
     private void stopIfReplaced() throws IOException {
@@ -310,7 +335,7 @@ public final class ClusterConsensus implements Consensus {
                         identity, monitor.responses(), directory::addressOf, System.nanoTime());
         if (!succession.copies().equals(copies)) {
             log.warn(
-                    "ignoring a cluster that was recovered from a copy of a server's disk: cluster_ids={}",
+                    "peers.json was applied to a copy of a server's disk; neither cluster replaces the other: other_cluster_ids={}",
                     succession.copies());
             disk.setCopies(succession.copies());
         }
@@ -373,7 +398,7 @@ public final class ClusterConsensus implements Consensus {
 
     @Override
     public List<Predecessor> predecessors() {
-        return disk.predecessors();
+        return identity.predecessors();
     }
 
     @Override

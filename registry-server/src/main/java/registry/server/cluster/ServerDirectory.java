@@ -65,9 +65,13 @@ final class ServerDirectory {
      * Returns the addresses to monitor: those that gossip proposes, and those of the Raft peers.
      */
     Set<String> addressesToMonitor() {
-        Set<String> addresses =
-                new HashSet<>(ServerMonitor.proposedAddresses(members.all()).keySet());
+        Set<String> addresses = new HashSet<>(ServerMonitor.proposedAddresses(members).keySet());
         kept.keySet().forEach(raftId -> addresses.add(addressOf(raftId)));
+        // If this server runs on a copy of a disk, the original is not in the member table.
+        members.rival()
+                .filter(Members.Peer::server)
+                .ifPresent(
+                        rival -> addresses.add(IpText.withPort(rival.address(), rival.rpcPort())));
         addresses.removeAll(List.of(address, ""));
         return addresses;
     }

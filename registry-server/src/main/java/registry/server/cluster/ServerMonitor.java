@@ -86,16 +86,21 @@ public final class ServerMonitor implements AutoCloseable {
 
     /**
      * Returns the RPC addresses that gossip proposes for servers, with the state of each. Servers
-     * that have left are omitted, and live servers take precedence if there are too many.
+     * that have left are omitted. If there are too many, servers at join addresses come first, then
+     * live servers.
      */
-    public static Map<String, Members.State> proposedAddresses(List<Members.Peer> members) {
+    public static Map<String, Members.State> proposedAddresses(Members members) {
+        Set<String> joinTargets = members.joinTargets();
         Map<String, Members.State> addresses = new HashMap<>();
-        members.stream()
+        members.all().stream()
                 .filter(member ->
                         member.server()
                                 && member.rpcPort() > 0
                                 && member.state() != Members.State.LEFT)
-                .sorted(Comparator.comparing(Members.Peer::state))
+                .sorted(
+                        Comparator.comparing(
+                                        (Members.Peer member) -> !joinTargets.contains(member.id()))
+                                .thenComparing(Members.Peer::state))
                 .limit(MAX_ADDRESSES)
                 .forEach(member ->
                         addresses.putIfAbsent(

@@ -32,6 +32,9 @@ import registry.server.raft.Predecessor;
  *   <li>Otherwise the claim is accepted after it has stood for {@link #CLAIM_TIMEOUT}.
  * </ol>
  *
+ * <p>Gossip does not list a copy that has the original's name, so the old cluster never sees its
+ * claim. Such a copy meets the original in the name conflict and withdraws the claim itself.
+ *
  * <p>Not thread-safe.
  */
 final class Succession {
@@ -47,19 +50,33 @@ final class Succession {
     private final Map<String, Long> firstSeen = new HashMap<>();
 
     /**
-     * @param copies the clusters that are already known to be copies
+     * @param copies the stored result of {@link #copies}
      */
     Succession(Set<String> copies) {
         this.copies = new TreeSet<>(copies);
     }
 
-    /** Returns the IDs of the clusters whose claims were disproved. */
+    /**
+     * Returns the IDs of the clusters that are a copy of this one, or of which this one is a copy.
+     */
     Set<String> copies() {
         return Set.copyOf(copies);
     }
 
+    /** Returns whether a claim has been neither accepted nor disproved yet. */
+    boolean hasPendingClaim() {
+        return !copies.containsAll(firstSeen.keySet());
+    }
+
+    /** Returns the predecessors that a server of this cluster still claims to replace. */
+    List<Predecessor> claims(List<Predecessor> predecessors) {
+        return predecessors.stream()
+                .filter(predecessor -> !copies.contains(predecessor.clusterId()))
+                .toList();
+    }
+
     /**
-     * Returns a server of the cluster that replaces this one, if there is such a cluster.
+     * * Returns a server of the cluster that replaces this one, if there is such a cluster.
      *
      * @param knownAddress returns the RPC address of a member of this cluster by its Raft ID
      */
@@ -74,6 +91,7 @@ final class Succession {
                         responses.stream().map(response -> response.server().clusterId()).toList());
         for (Response response : responses) {
             ServerIdentity claimant = response.server();
+            withdrawIfOriginal(self, claimant);
             Predecessor claim = claimant.claimOn(self.clusterId()).orElse(null);
             if (claim == null || copies.contains(claimant.clusterId())) {
                 continue;
@@ -87,6 +105,15 @@ final class Succession {
             }
         }
         return Optional.empty();
+    }
+
+    /** Withdraws this cluster's claim if the other server is the one that it was recovered from. */
+    private void withdrawIfOriginal(ServerIdentity self, ServerIdentity other) {
+        if (self.claimOn(other.clusterId())
+                .filter(claim -> claim.raftId().equals(other.raftId()))
+                .isPresent()) {
+            copies.add(other.clusterId());
+        }
     }
 
     private static boolean isDisproved(Predecessor claim, List<Response> responses, long since) {

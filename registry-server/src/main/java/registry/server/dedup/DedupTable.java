@@ -20,8 +20,9 @@ import registry.server.state.Tx;
  * <ul>
  *   <li>A client waits for at most {@link #WINDOW} writes. Older results are removed.
  *   <li>Beyond {@link #MAX_CLIENT_BYTES} for one client, new results keep only their outcome.
- *   <li>Clients are removed after a day without a write, and in the order of their last write if
- *       there are too many clients or bytes.
+ *   <li>Beyond {@link #MAX_LARGE_CLIENTS_BYTES}, older results keep only their outcome. If that is
+ *       not enough, writes that need more space fail with {@code OVERLOADED}.
+ *   <li>Clients are removed after a day without a write, or sooner if the table is full.
  * </ul>
  */
 public final class DedupTable {
@@ -46,6 +47,9 @@ public final class DedupTable {
 
     /** Far longer than any write is in flight, even in a frozen process. */
     private static final long CLIENT_TTL_MILLIS = 24 * 60 * 60 * 1000L;
+
+    /** Longer than a client retries a write. */
+    private static final long IDLE_MILLIS = 10 * 60 * 1000L;
 
     private static final Comparator<ClientAnswers> LEAST_RECENT_FIRST =
             Comparator.comparingLong(ClientAnswers::time).thenComparing(ClientAnswers::id);
@@ -82,8 +86,11 @@ public final class DedupTable {
             makeRoomForClient(tx);
         }
         ClientAnswers updated = with(client, once, StoredResult.of(result), tx.time());
-        if (updated.bytes() > SMALL_CLIENT_BYTES) {
-            makeRoomForBytes(tx, updated);
+        if (updated.bytes() > SMALL_CLIENT_BYTES && !makeRoomForBytes(tx, updated)) {
+            // The exception undoes the command, so no outcome has to be stored.
+            throw new ApiException(
+                    ApiException.Kind.OVERLOADED,
+                    "too many writes are waiting for their results, try again later");
         }
         tx.put(CLIENTS, updated);
         return result;
@@ -129,10 +136,13 @@ public final class DedupTable {
     }
 
     /**
-     * Shrinks the least recently active of the other large clients until the updated one fits. They
-     * first lose the values of their results, and are removed only if that is not enough.
+     * Shrinks the other large clients, least recently active first, until the updated one fits. An
+     * idle client is removed. An active client only loses the values of its results, because it may
+     * still retry a write.
+     *
+     * @return whether the updated client fits
      */
-    private static void makeRoomForBytes(Tx tx, ClientAnswers updated) {
+    private static boolean makeRoomForBytes(Tx tx, ClientAnswers updated) {
         List<ClientAnswers> large =
                 tx.table(CLIENTS).rows().values().stream()
                         .filter(client ->
@@ -146,14 +156,16 @@ public final class DedupTable {
                         - MAX_LARGE_CLIENTS_BYTES;
         for (int i = 0; i < large.size() && excess > 0; i++) {
             ClientAnswers client = large.get(i);
-            ClientAnswers shrunk = outcomesOnly(client);
-            if (shrunk.bytes() > SMALL_CLIENT_BYTES) {
+            excess -= client.bytes();
+            if (client.time() + IDLE_MILLIS < tx.time()) {
                 tx.delete(CLIENTS, client.id());
             } else {
+                ClientAnswers shrunk = outcomesOnly(client);
                 tx.put(CLIENTS, shrunk);
+                excess += shrunk.bytes() > SMALL_CLIENT_BYTES ? shrunk.bytes() : 0;
             }
-            excess -= client.bytes();
         }
+        return excess <= 0;
     }
 
     private static ClientAnswers outcomesOnly(ClientAnswers client) {

@@ -1,6 +1,7 @@
 package registry.server.leader;
 
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
@@ -97,6 +98,11 @@ public interface Members {
      */
     default Set<String> joinTargets() {
         return Set.of();
+    }
+
+    /** Returns the older agent that has this node's name or ID, if one has responded. */
+    default Optional<Peer> rival() {
+        return Optional.empty();
     }
 
     /** Whether this node has only just started, and does not know the others yet. */

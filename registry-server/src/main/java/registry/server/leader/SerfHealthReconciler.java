@@ -142,10 +142,7 @@ public final class SerfHealthReconciler {
         }
         registerAll();
         failed.removeAll(known);
-        for (String node : failed) {
-            tell(node, () -> deregister(node, "forgotten"));
-        }
-        failed.clear();
+        failed.removeIf(this::deregisterForgotten);
         for (Members.Peer member : all) {
             if (member.state() == Members.State.FAILED) {
                 failed.add(Keys.fold(member.name()));
@@ -195,12 +192,33 @@ public final class SerfHealthReconciler {
             }
             case LEFT -> {
                 Node node = CatalogTable.node(store.current(), member.name());
-                if (node != null && !Keys.fold(node.node()).equals(self) && isConfirmedGone(node)) {
+                if (node != null
+                        && !Keys.fold(node.node()).equals(self)
+                        && isConfirmedGone(node)
+                        && mayDeregister(node)) {
                     deregister(member.name(), "left");
                 }
             }
             case STARTING, LEAVING -> {}
         }
+    }
+
+    /** Returns whether the node is dealt with, so that it need not be considered again. */
+    private boolean deregisterForgotten(String name) {
+        Node node = CatalogTable.node(store.current(), name);
+        if (node != null && !mayDeregister(node)) {
+            return false;
+        }
+        tell(name, () -> deregister(name, "forgotten"));
+        return true;
+    }
+
+    /**
+     * Deregistering a node releases its name for another agent's token. Gossip can be forged, so a
+     * node that is bound to a token is deregistered only after a probe of its address has failed.
+     */
+    private boolean mayDeregister(Node node) {
+        return AclTables.boundTo(store.current(), node.node()) == null || prober.isFailing(node);
     }
 
     private boolean isConfirmedGone(Node node) {

@@ -61,6 +61,7 @@ class SuccessionTest {
     void claimFromAnotherAddressIsAcceptedAfterTheTimeout() {
         assertThat(isReplaced(s2, 0, elsewhere)).isFalse();
         assertThat(isReplaced(s2, TIMEOUT - 1, elsewhere)).isFalse();
+        assertThat(succession.hasPendingClaim()).isTrue();
         assertThat(isReplaced(s2, TIMEOUT, elsewhere)).isTrue();
     }
 
@@ -76,6 +77,16 @@ class SuccessionTest {
     void originalServerIgnoresItsOwnCopy() {
         assertThat(isReplaced(s1, 0, elsewhere)).isFalse();
         assertThat(isReplaced(s1, 10 * TIMEOUT, elsewhere)).isFalse();
+    }
+
+    @Test
+    void copyWithdrawsItsClaimWhenItMeetsTheOriginal() {
+        isReplaced(elsewhere, 0, s2);
+        assertThat(succession.claims(CLAIM))
+                .as("another old server proves nothing")
+                .isEqualTo(CLAIM);
+        isReplaced(elsewhere, 1, s1);
+        assertThat(succession.claims(CLAIM)).isEmpty();
     }
 
     @Test

@@ -150,6 +150,22 @@ class DedupTest {
     }
 
     @Test
+    void fullTableRejectsWritesInsteadOfForgettingActiveClients() {
+        assertThatThrownBy(
+                        () -> {
+                            for (int client = 0; client < 200; client++) {
+                                for (int number = 1; number <= DedupTable.WINDOW; number++) {
+                                    apply(new RequestId("c" + client, number, 1), 0, _ -> true);
+                                }
+                            }
+                        })
+                .hasMessageContaining("try again later");
+
+        assertThat(apply(new RequestId("c0", 1, 1), 0, _ -> false)).isEqualTo(true);
+        assertThat(apply(new RequestId("small", 1, 1), 0, _ -> true)).isEqualTo(true);
+    }
+
+    @Test
     void storedResultsAreBoundedInBytes() {
         String value = "x".repeat(StoredResult.MAX_VALUE_CHARS);
         for (int client = 0; client < 100; client++) {

@@ -8,6 +8,7 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AutoClose;
@@ -154,6 +155,20 @@ class NodeTokenBinderTest {
                                 "{\"Node\": \"web\", \"ID\": \"%s\", \"Address\": \"10.6.6.6\"}"
                                         .formatted(WEB)));
         await().until(() -> serfHealth("web").equals(HealthCheck.PASSING));
+    }
+
+    @Test
+    void gossipDoesNotReleaseTheNameOfAgentThatStillResponds() {
+        test.members.respondToProbes("web", Members.ProbeResult.RUNNING);
+        member("web", WEB, Members.State.LEFT, Map.of());
+        awaitReconciliation();
+        assertThat(AclTables.boundTo(state(), "web")).isEqualTo(Tokens.digest("first"));
+
+        test.members.respondToProbes("web", Members.ProbeResult.AGENT_DOWN);
+        await().until(() -> {
+            test.nanos.addAndGet(Duration.ofSeconds(1).toNanos());
+            return AclTables.boundTo(state(), "web") == null;
+        });
     }
 
     @Test
