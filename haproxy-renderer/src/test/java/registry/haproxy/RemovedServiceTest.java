@@ -17,21 +17,24 @@ final class RemovedServiceTest extends CompanionSite {
     @ValueSource(booleans = {false, true})
     void clientsOfAReplacedServiceFinishTheirRequests(boolean byRestart) throws Exception {
         String service = "%s: {route: {frontend: entrance}, drain: 10m}";
+        String keepAlive = "defaults: [timeout http-keep-alive 1m]";
         try (var blue = new BackendServer("blue");
                 var green = new BackendServer("green")) {
             registry.put("blue", "b", "127.0.0.1", blue.port());
             registry.put("green", "g", "127.0.0.1", green.port());
-            start(service.formatted("blue"));
+            start(configWith(keepAlive, service.formatted("blue")));
             await().atMost(15, SECONDS).until(() -> status().contains("\"inStep\": true"));
-            try (Socket idle = connect()) {
+            try (Socket idle = connect();
+                    Socket late = connect()) {
+                assertThat(request(late, "/", "")).endsWith("blue");
                 assertThat(request(idle, "/", "")).endsWith("blue");
                 CompletableFuture<String> running = askSlow();
-                await().atMost(15, SECONDS).until(() -> blue.requests() == 2);
+                await().atMost(15, SECONDS).until(() -> blue.requests() == 3);
                 if (byRestart) {
                     renderer.abandon();
-                    start(service.formatted("green"));
+                    start(configWith(keepAlive, service.formatted("green")));
                 } else {
-                    renderer.replace(config(service.formatted("green")));
+                    renderer.replace(configWith(keepAlive, service.formatted("green")));
                 }
                 await().atMost(15, SECONDS).until(() -> status().contains("\"reloads\": 1"));
                 assertThat(answer(frontend, "x", "/")).endsWith("green");
@@ -39,6 +42,8 @@ final class RemovedServiceTest extends CompanionSite {
                 blue.release();
                 assertThat(running.get(15, SECONDS)).endsWith("blue");
                 assertThat(status()).doesNotContain("\"blue\"");
+                blue.kill();
+                assertThat(request(late, "/", "")).startsWith("HTTP/1.1 200").endsWith("green");
             }
         }
     }

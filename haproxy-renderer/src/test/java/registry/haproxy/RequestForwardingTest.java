@@ -35,8 +35,13 @@ final class RequestForwardingTest extends CompanionSite {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"insert indirect nocache", "prefix"})
-    void forwardedRequestAndItsResponseAreUnchanged(String cookieMode) throws Exception {
+    @ValueSource(
+            strings = {
+                "cookie SRV insert indirect nocache dynamic",
+                "cookie SRV prefix dynamic",
+                "stick-table type ip size 1k\n    stick on src"
+            })
+    void forwardedRequestAndItsResponseAreUnchanged(String persistence) throws Exception {
         try (var one = new BackendServer("one")) {
             registry.put("web", "w1", "127.0.0.1", one.port());
             startWith(
@@ -49,7 +54,7 @@ final class RequestForwardingTest extends CompanionSite {
                         http-request add-header X-Defaults once
                         http-response add-header X-Defaults once
                     backend web from back
-                        cookie SRV %s dynamic
+                        %s
                         dynamic-cookie-key key
                         http-request add-header X-Backend once
                         http-after-response add-header X-Backend once
@@ -65,7 +70,7 @@ final class RequestForwardingTest extends CompanionSite {
                         option idle-close-on-response
                         default_backend web
                     """
-                            .formatted(cookieMode));
+                            .formatted(persistence));
             awaitServing(one.port());
             String cookies = "Cookie: a=" + "x".repeat(12_000) + "; SRV=unknown~7; b=2\r\n";
             String headers = cookies + "X-Forwarded-For: 192.0.2.1\r\n";

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.UnaryOperator;
+import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
@@ -33,7 +33,7 @@ public record ConfigTemplate(String text) {
     private static final Pattern DEFAULTS_HEADER =
             Pattern.compile("(?m)^[ \\t]*defaults([ \\t].*)?\\n");
 
-    /** Writes the lines that stand for a directive, and the first {@code rules} of a section. */
+    /** Writes the lines that stand for a directive. */
     public interface Lines {
         String of(String word, @Nullable String key);
     }
@@ -156,24 +156,24 @@ public record ConfigTemplate(String text) {
     }
 
     /**
-     * Returns this template with lines inserted at the start of each {@code defaults} section.
+     * Returns this template with each section edited.
      *
-     * @param firstLines returns the lines to insert, given the stripped lines of the section
+     * @param editor changes the lines of a section in place; the first line is its header
      */
-    public ConfigTemplate withDefaultsPrefix(UnaryOperator<List<String>> firstLines) {
-        var out = new StringBuilder();
-        for (String section : text.split("(?m)(?=" + SECTION + ")")) {
-            Matcher header = DEFAULTS_HEADER.matcher(section);
-            int end = header.lookingAt() ? header.end() : 0;
-            out.append(section, 0, end);
-            if (end > 0) {
-                List<String> lines =
-                        section.lines().map(line -> line.strip().replaceAll("\\s+", " ")).toList();
-                firstLines.apply(lines).forEach(line -> out.append("    " + line + "\n"));
+    public ConfigTemplate withSections(Consumer<List<String>> editor) {
+        List<String> all = new ArrayList<>();
+        List<String> section = new ArrayList<>();
+        for (String line : text.split("\n", -1)) {
+            if (SECTION.matcher(line).find() && !section.isEmpty()) {
+                editor.accept(section);
+                all.addAll(section);
+                section.clear();
             }
-            out.append(section, end, section.length());
+            section.add(line);
         }
-        return new ConfigTemplate(out.toString());
+        editor.accept(section);
+        all.addAll(section);
+        return new ConfigTemplate(String.join("\n", all));
     }
 
     /**
@@ -204,7 +204,8 @@ public record ConfigTemplate(String text) {
         Map<String, String> places = new TreeMap<>();
         text.lines()
                 .map(DIRECTIVE::matcher)
-                .filter(directive -> directive.matches() && directive.group(2) != null)
+                .filter(directive ->
+                        directive.matches() && directive.group(1).matches("backend|servers"))
                 .forEach(directive -> places.put(directive.group(2), directive.group(1)));
         return places;
     }
@@ -221,7 +222,6 @@ public record ConfigTemplate(String text) {
 
     public String render(Lines lines) {
         var out = new StringBuilder();
-        Map<String, String> places = places();
         text.lines()
                 .forEach(line -> {
                     Matcher directive = DIRECTIVE.matcher(line);
@@ -229,11 +229,6 @@ public record ConfigTemplate(String text) {
                         out.append(lines.of(directive.group(1), directive.group(2)));
                     } else {
                         out.append(line).append('\n');
-                        Matcher begins = SECTION.matcher(line);
-                        if (begins.find() && begins.group(1).matches("backend|listen")) {
-                            String name = String.valueOf(begins.group(2)).strip();
-                            out.append(places.containsKey(name) ? lines.of("rules", name) : "");
-                        }
                     }
                 });
         return out.toString();

@@ -86,25 +86,31 @@ record CheckPolicy(
         if (timeout != null) {
             directives.add("timeout check " + ConfigRenderer.millis(timeout));
         }
-        Admission afterCheck =
-                section.isHttp() ? Admission.AFTER_CHECK_UNLESS_ALONE : Admission.AFTER_CHECK;
+        Admission admission = Admission.IMMEDIATE;
+        if (isProtocolCheck && !section.isHttp()) {
+            admission = Admission.AFTER_CHECK;
+        } else if (isProtocolCheck || usesTls(service, userOptions)) {
+            // Only the handshake reveals an instance with a wrong certificate.
+            admission = Admission.AFTER_CHECK_UNLESS_ALONE;
+        }
         return new CheckPolicy(
-                List.copyOf(directives),
-                serverOptions(service, userOptions),
-                true,
-                isProtocolCheck ? afterCheck : Admission.IMMEDIATE);
+                List.copyOf(directives), serverOptions(service, userOptions), true, admission);
+    }
+
+    private static boolean usesTls(ServiceConfig service, String userOptions) {
+        return service.serverTls() != null || hasOption(userOptions, "(check-)?ssl");
     }
 
     private static String serverOptions(ServiceConfig service, String userOptions) {
         CheckConfig check = service.check();
         // The interval is also the timeout for connecting, which includes a TLS handshake.
-        boolean usesTls = service.serverTls() != null || hasOption(userOptions, "(check-)?ssl");
+        Duration interval = usesTls(service, userOptions) ? TIMEOUT : INTERVAL;
         Integer rise = check.rise();
         if (rise != null && hasOption(userOptions, "slowstart")) {
             rise = Math.max(rise, RISE);
         }
         return " check"
-                + option("inter", check.interval(), usesTls ? TIMEOUT : INTERVAL, userOptions)
+                + option("inter", check.interval(), interval, userOptions)
                 + option("fastinter", check.fastInterval(), FAST_INTERVAL, userOptions)
                 + option("fall", check.fall(), FALL, userOptions)
                 + option("rise", rise, RISE, userOptions);

@@ -94,7 +94,7 @@ public final class ConfigRenderer {
         this.template =
                 Objects.requireNonNullElse(config.haproxy().template(), WHOLE)
                         .with(services.keySet())
-                        .withDefaultsPrefix(RequestForwarding::skipRules)
+                        .withSections(RequestForwarding::prepareSection)
                         .withInternalSections();
         this.places = template.places();
         this.others = ConfigFile.others(config.haproxy());
@@ -186,8 +186,7 @@ public final class ConfigRenderer {
     }
 
     private String lastDirective(ServiceConfig service, String keyword) {
-        BackendSection section = sections.get(service.key());
-        return section == null ? "" : section.last(keyword).orElse("");
+        return section(service.key()).last(keyword).orElse("");
     }
 
     RouteMaps routes() {
@@ -267,7 +266,8 @@ public final class ConfigRenderer {
         // In a chroot, the old worker could not reach the path that the local peer is bound to.
         return global("chroot .*").isPresent()
                 ? out.toString()
-                : StickTables.addLocalPeer(out.toString(), socketBind(StickTables.PEERS + ":"));
+                : StickTables.addLocalPeer(
+                        out.toString(), bind(StickTables.PEERS + ":"), isAtLeast("3.1"));
     }
 
     /**
@@ -280,20 +280,24 @@ public final class ConfigRenderer {
         services.values().forEach(service -> standbys.add(service.standby()));
         for (ServiceConfig standby : services.values()) {
             if (standbys.contains(standby.key())) {
-                frontend(out, standby.key() + ":standby", standby.mode());
-                line(out, bind(standby.key()));
+                internalFrontend(out, standby.key() + ":standby", standby.mode(), standby.key());
                 line(out, "default_backend " + standby.key());
             }
         }
-        for (String name : forwarding.frontends()) {
-            frontend(out, name, Mode.HTTP);
-            line(out, bind(name));
-            forwarding.frontendLines(name).forEach(directive -> line(out, directive));
+        for (RequestForwarding.Frontend frontend : forwarding.frontends()) {
+            internalFrontend(out, frontend.name(), frontend.mode(), frontend.name());
+            forwarding.frontendLines(frontend).forEach(directive -> line(out, directive));
         }
         if (isolated && !out.isEmpty()) {
-            // The frontend that has the real client enforces the timeouts.
-            out.insert(0, "defaults\n    timeout client 24d\n").append('\n');
+            out.insert(0, "defaults\n").append('\n');
         }
+    }
+
+    private void internalFrontend(StringBuilder out, String name, Mode mode, String socket) {
+        frontend(out, name, mode);
+        line(out, bind(socket) + " accept-proxy");
+        // The frontend that has the real client enforces the timeouts.
+        line(out, "timeout client 24d");
     }
 
     /** What stands for a directive of a template. */
@@ -479,10 +483,6 @@ public final class ConfigRenderer {
     }
 
     private String bind(String name) {
-        return socketBind(name) + " accept-proxy";
-    }
-
-    private String socketBind(String name) {
         String owner = global("(user|uid) .*").map(line -> " " + line).orElse("");
         return "bind " + entrance(sockets(), name) + " mode 600" + owner;
     }
@@ -507,6 +507,7 @@ public final class ConfigRenderer {
         line(out, mode(service.mode()));
         line(out, "balance " + service.balance());
         if (service.mode() == Mode.HTTP) {
+            RequestForwarding.skipRules(section(service.key())).forEach(rule -> line(out, rule));
             line(out, "retry-on conn-failure empty-response response-timeout");
             // What is not idempotent must not be sent twice; a refused connection is still tried
             // elsewhere.

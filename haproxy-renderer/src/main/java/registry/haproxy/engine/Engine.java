@@ -36,6 +36,7 @@ import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.Master;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.RuntimeApi.Session;
+import registry.haproxy.runtime.ServerStateParser;
 import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.Statistics;
 
@@ -89,6 +90,9 @@ public final class Engine implements Runnable {
 
     /** The PID of the worker in the last pass; 0 while HAProxy is not running. */
     private long workerPid;
+
+    /** The fingerprint of all servers in the last look. */
+    private long serversFingerprint;
 
     private boolean started;
     private boolean inStep;
@@ -243,9 +247,21 @@ public final class Engine implements Runnable {
             return false;
         }
         try (session) {
+            if (!full && dirty.isEmpty() && schedule.isIdle() && isUnchanged(session)) {
+                schedule.answered();
+                schedule.probeAfter(Schedule.SERVERS);
+                return true;
+            }
             loaded = version(session);
             schedule.answered();
             boolean isNewWorker = noteWorker(session);
+            if (isNewWorker && loaded == version) {
+                Map<String, List<Slot>> previous = seen;
+                apply(
+                        session,
+                        ServerStates.missedFailures(renderer, previous, look(session)),
+                        problems);
+            }
             // Between the full passes the servers show what HAProxy itself has found out.
             boolean all = full || isNewWorker || schedule.areServersDue();
             Map<String, List<Slot>> actual = all ? look(session) : slotsOf(dirty, session);
@@ -279,8 +295,13 @@ public final class Engine implements Runnable {
                 configUpdater.requestStep();
             }
             schedule.probeAfter(isReloading ? Schedule.RETRY : Schedule.SERVERS);
-            if (full) {
-                schedule.lookAtAllAfter(quiet && !isReloading ? Schedule.FULL : Schedule.SERVERS);
+            if (!quiet || isReloading || isNewWorker || !dirty.isEmpty()) {
+                schedule.noteActivity();
+            }
+            if (full && quiet && !isReloading) {
+                schedule.lookAtAllLater();
+            } else if (full) {
+                schedule.lookAtAllAfter(Schedule.SERVERS);
             }
             if (plans.stream().anyMatch(SlotPlan::isMakingRoom)
                     || plans.stream().anyMatch(WriterHandover::isPending)
@@ -289,6 +310,21 @@ public final class Engine implements Runnable {
             }
             return quiet;
         }
+    }
+
+    /** Returns whether the worker and, if they are due, its servers are as in the last look. */
+    private boolean isUnchanged(Session session) throws IOException {
+        if (session.info("Pid") != workerPid) {
+            return false;
+        }
+        if (schedule.areServersDue()) {
+            String reply = session.send("show servers state");
+            if (ServerStateParser.fingerprint(reply) != serversFingerprint) {
+                return false;
+            }
+            schedule.lookAtServersAfter(Schedule.SERVERS);
+        }
+        return true;
     }
 
     /** Returns whether the worker has changed, in which case all its servers must be compared. */
@@ -401,6 +437,11 @@ public final class Engine implements Runnable {
         long begun = System.nanoTime();
         String reply = session.send("show servers state");
         Map<String, List<Slot>> actual = Slot.parse(reply);
+        long fingerprint = ServerStateParser.fingerprint(reply);
+        if (fingerprint != serversFingerprint) {
+            serversFingerprint = fingerprint;
+            schedule.noteActivity();
+        }
         // When taking over from the user's own configuration, its servers have the check state.
         configUpdater.observe(loaded == 0 ? Slot.parseAll(reply) : actual);
         schedule.looked(System.nanoTime() - begun);

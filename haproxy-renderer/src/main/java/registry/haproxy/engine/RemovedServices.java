@@ -6,10 +6,13 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +24,7 @@ import registry.haproxy.config.BackendSection;
 import registry.haproxy.config.ConfigTemplate;
 import registry.haproxy.config.RendererConfig;
 import registry.haproxy.config.RendererConfig.CheckType;
+import registry.haproxy.config.RendererConfig.Mode;
 import registry.haproxy.config.RendererConfig.ServiceConfig;
 import registry.haproxy.config.StoredServices;
 import registry.haproxy.runtime.Master;
@@ -31,7 +35,9 @@ import registry.haproxy.runtime.Master;
  *
  * <ol>
  *   <li>A service that disappears from the configuration is added back without its frontend and
- *       routes, marked as {@link ServiceConfig#removed}. It still follows the registry.
+ *       routes, marked as {@link ServiceConfig#removed}. It still follows the registry. If it has
+ *       no usable instance, requests go to the service that has taken over all of its routes and
+ *       addresses.
  *   <li>{@link OldWorkers} closes its connections when {@code drain} has passed.
  *   <li>The service is dropped after that, as soon as no old worker can have an idle client.
  * </ol>
@@ -94,7 +100,9 @@ public final class RemovedServices implements Runnable {
         List<ServiceConfig> removed =
                 served.stream()
                         .filter(service -> !keys.contains(service.key()))
-                        .filter(service -> !desired.known(service.key()).isEmpty())
+                        .filter(service ->
+                                !desired.known(service.key()).isEmpty()
+                                        || successor(service).isPresent())
                         .toList();
         try {
             serve(removed.isEmpty() ? removed : drainingBackends(removed));
@@ -112,10 +120,15 @@ public final class RemovedServices implements Runnable {
         for (ServiceConfig service : removed) {
             String section = sections.get(service.key());
             if (section != null && !taken.contains(service.key())) {
-                backends.add(
+                ServiceConfig backend =
                         service.removed()
                                 ? service
-                                : asRemoved(service, BackendSection.of(section)));
+                                : asRemoved(service, BackendSection.of(section));
+                String standby = successor(service).orElse(null);
+                backends.add(
+                        StoredServices.edit(
+                                backend,
+                                json -> json.put("backup", standby).put("standby", standby)));
             }
         }
         // A removed backend may refer to a deleted file. That must not block the new configuration.
@@ -126,12 +139,35 @@ public final class RemovedServices implements Runnable {
         return backends;
     }
 
+    /** Returns the key of the HTTP service that now receives all requests of a removed one. */
+    private Optional<String> successor(ServiceConfig removed) {
+        Set<String> entries = entries(removed);
+        Predicate<ServiceConfig> isSuccessor =
+                removed.removed()
+                        ? service -> service.key().equals(removed.standby())
+                        : service -> !entries.isEmpty() && entries(service).containsAll(entries);
+        return configured.services().stream()
+                .filter(service -> removed.mode() == Mode.HTTP && service.mode() == Mode.HTTP)
+                .filter(isSuccessor)
+                .map(ServiceConfig::key)
+                .findFirst();
+    }
+
+    /** Returns the addresses and routes through which clients reach a service. */
+    private static Set<String> entries(ServiceConfig service) {
+        Set<String> entries = new HashSet<>(service.bind());
+        service.routes()
+                .forEach(route ->
+                        route.keys().forEach(key -> entries.add(route.frontend() + " " + key)));
+        return entries;
+    }
+
     /** Rules are not copied from the section, because the old worker has already applied them. */
     private static ServiceConfig asRemoved(ServiceConfig service, BackendSection section) {
         return StoredServices.edit(
                 service,
                 json -> {
-                    json.remove(List.of("bind", "tls", "route", "frontend", "backup", "standby"));
+                    json.remove(List.of("bind", "tls", "route", "frontend"));
                     json.put("removed", true).put("mode", section.isHttp() ? "http" : "tcp");
                     if (service.check().type() == CheckType.HTTP) {
                         // The request of the check is among the copied lines.

@@ -54,6 +54,8 @@ public final class ReportPublisher implements Runnable {
 
     private long renewedAt;
     private JsonNode published = Json.mapper().createObjectNode();
+    private ObjectNode lastBounded = Json.mapper().createObjectNode();
+    private JsonNode lastReport = lastBounded;
     private byte[] written = {};
     private long publishedAt;
     private boolean failing;
@@ -115,7 +117,7 @@ public final class ReportPublisher implements Runnable {
                 published = Json.mapper().createObjectNode(); // restored data holds an earlier one
             }
         }
-        ObjectNode now = bounded(report.get()).put("node", node);
+        ObjectNode now = boundedReport().put("node", node);
         if (now.equals(published) && System.nanoTime() - publishedAt < REPEAT_NANOS) {
             return;
         }
@@ -130,6 +132,17 @@ public final class ReportPublisher implements Runnable {
         }
         published = now;
         publishedAt = System.nanoTime();
+    }
+
+    /** Returns the bounded form of the current report, which is copied only when it is new. */
+    @SuppressWarnings("ReferenceEquality")
+    private ObjectNode boundedReport() {
+        JsonNode current = report.get();
+        if (current != lastReport) {
+            lastReport = current;
+            lastBounded = bounded(current);
+        }
+        return lastBounded;
     }
 
     /** As much as a value takes, without what changes all the time. */

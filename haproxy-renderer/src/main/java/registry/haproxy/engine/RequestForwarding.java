@@ -4,9 +4,13 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import registry.haproxy.config.BackendSection;
+import registry.haproxy.config.RendererConfig.Mode;
 
 /**
  * The directives with which an old worker forwards requests to the current worker.
@@ -23,14 +27,12 @@ import registry.haproxy.config.BackendSection;
  * </ol>
  */
 final class RequestForwarding {
-    /** The internal frontend. No service key ends with a colon. */
-    private static final String FRONTEND = "passed-on:";
+    /**
+     * The prefix of the internal frontends. No name derived from a service has two colons in a row.
+     */
+    private static final String PREFIX = "forwarded::";
 
-    /** A second internal frontend, because {@code option forwardfor} excepts only one network. */
-    private static final String IPV6_FRONTEND = "passed-on:6";
-
-    private static final String IS_FORWARDED =
-            "{ fe_name %s %s }".formatted(FRONTEND, IPV6_FRONTEND);
+    private static final String IS_FORWARDED = "{ fe_name -m beg " + PREFIX + " }";
     private static final String MUST_FORWARD = "{ var(txn.registry_forward) -m found }";
 
     /** The options with which a backend adds a header to each request. */
@@ -51,9 +53,26 @@ final class RequestForwarding {
                     "http-response allow",
                     "http-after-response allow");
 
+    /**
+     * An internal frontend.
+     *
+     * @param isIpv6 whether it serves IPv6 clients; {@code option forwardfor} excepts one network
+     * @param waits whether it delays requests until the old worker has handed over its stick tables
+     */
+    record Frontend(boolean isIpv6, boolean waits) {
+        String name() {
+            return PREFIX + (isIpv6 ? "ipv6" : "main") + (waits ? "-sticky" : "");
+        }
+
+        /** In HTTP mode, HAProxy does not delay a request that it has received completely. */
+        Mode mode() {
+            return waits ? Mode.TCP : Mode.HTTP;
+        }
+    }
+
     private final List<String> headerOptions;
     private final List<String> lenientOptions;
-    private final boolean isUsed;
+    private final List<Frontend> frontends;
 
     /**
      * @param sections the backends of all services
@@ -62,11 +81,11 @@ final class RequestForwarding {
     RequestForwarding(Collection<BackendSection> sections, String configText) {
         List<BackendSection> forwarding =
                 sections.stream().filter(RequestForwarding::appliesTo).toList();
-        isUsed = !forwarding.isEmpty();
         headerOptions =
                 HEADER_OPTIONS.stream()
                         .filter(option -> forwarding.stream().anyMatch(one -> one.has(option)))
                         .toList();
+        frontends = forwarding.stream().flatMap(this::frontends).distinct().toList();
         BackendSection all = BackendSection.of(configText);
         lenientOptions = LENIENT_OPTIONS.stream().filter(all::has).toList();
     }
@@ -78,31 +97,70 @@ final class RequestForwarding {
         return section.isHttp() && !section.has("redirect");
     }
 
-    /** Returns the lines that make forwarded requests skip the given rules. */
-    static List<String> skipRules(Collection<String> lines) {
+    /**
+     * Prepares a section of the template for forwarded requests. A {@code defaults} section, or one
+     * with {@code @servers}, gets a rule to skip each rule set that it uses. The latter also gets
+     * an {@code @rules} directive that stands for {@link #rules}.
+     */
+    static void prepareSection(List<String> lines) {
+        int servers = indexOf(lines, "@servers");
+        if (servers < 0 && indexOf(lines, "defaults") != 0) {
+            return;
+        }
+        if (servers > 0) {
+            String key = lines.get(servers).strip().split("[\\s#]+", -1)[1];
+            insertBefore(lines, "http-request|use_backend|use-server|@servers", "@rules " + key);
+        }
+        for (String action : SKIP_ACTIONS) {
+            insertBefore(lines, ruleSet(action).replace(" ", "\\s+"), "    " + skipRule(action));
+        }
+    }
+
+    /**
+     * Inserts a line before the first match, if there is one. It goes as late as possible, because
+     * HAProxy warns about rule sets that are out of order, but not into a conditional block.
+     */
+    private static void insertBefore(List<String> lines, String regex, String line) {
+        if (indexOf(lines, regex) >= 0) {
+            lines.add(indexOf(lines, regex + "|\\.if"), line);
+        }
+    }
+
+    private static int indexOf(List<String> lines, String regex) {
+        Predicate<String> matches = Pattern.compile("^\\s*(" + regex + ")(\\s|$)").asPredicate();
+        return IntStream.range(0, lines.size())
+                .filter(at -> matches.test(lines.get(at)))
+                .findFirst()
+                .orElse(-1);
+    }
+
+    /** Returns the rules with which forwarded requests skip the rules of a generated backend. */
+    static List<String> skipRules(BackendSection section) {
         return SKIP_ACTIONS.stream()
-                .filter(action -> {
-                    String ruleSet = action.substring(0, action.lastIndexOf(' ') + 1);
-                    return lines.stream().anyMatch(line -> line.startsWith(ruleSet));
-                })
-                .map(action -> action + " if " + IS_FORWARDED)
+                .filter(action -> section.has(ruleSet(action)))
+                .map(RequestForwarding::skipRule)
                 .toList();
     }
 
-    /** Returns the lines that must precede the rules of a backend. */
+    private static String ruleSet(String action) {
+        return action.substring(0, action.lastIndexOf(' '));
+    }
+
+    private static String skipRule(String action) {
+        return action + " if " + IS_FORWARDED;
+    }
+
+    /** Returns the rules that mark a request for forwarding. They precede the backend's own. */
     static List<String> rules(String backend, BackendSection section) {
         if (!appliesTo(section)) {
             return List.of();
         }
-        List<String> lines = new ArrayList<>(skipRules(section.own()));
+        List<String> lines = new ArrayList<>();
         lines.add(
                 "http-request set-var(txn.registry_forward) bool(1) if { stopping } !"
                         + IS_FORWARDED);
         String condition = " if " + MUST_FORWARD;
         lines.add("http-request set-header registry-backend " + backend + condition);
-        if (section.has("stick on") || section.has("stick match")) {
-            lines.add("http-request set-header registry-sticky 1" + condition);
-        }
         section.last("cookie")
                 .flatMap(RequestForwarding::preserveCookie)
                 .ifPresent(rule -> lines.add(rule + condition));
@@ -149,54 +207,51 @@ final class RequestForwarding {
                         + " no-check no-agent-check non-stick maxconn 0 id ";
         List<String> lines = new ArrayList<>();
         lines.add((hasCookie ? "ignore" : "force") + "-persist if { stopping } !" + IS_FORWARDED);
-        if (!headerOptions.isEmpty()) {
-            lines.add("use-server present-worker6 if " + MUST_FORWARD + " { src -m sub : }");
-            lines.add(
-                    "server present-worker6 "
-                            + address.apply(IPV6_FRONTEND)
-                            + options
-                            + (SlotLayout.MOST + 3));
+        for (Frontend frontend : frontends(section).toList()) {
+            String server = frontend.isIpv6() ? "present-worker6" : "present-worker";
+            String family = frontend.isIpv6() ? " { src -m sub : }" : "";
+            int id = SlotLayout.MOST + (frontend.isIpv6() ? 3 : 2);
+            lines.add("use-server " + server + " if " + MUST_FORWARD + family);
+            lines.add("server " + server + " " + address.apply(frontend.name()) + options + id);
         }
-        lines.add("use-server present-worker if " + MUST_FORWARD);
-        lines.add(
-                "server present-worker "
-                        + address.apply(FRONTEND)
-                        + options
-                        + (SlotLayout.MOST + 2));
         return lines;
     }
 
-    /** Returns the names of the internal frontends. */
-    List<String> frontends() {
-        if (!isUsed) {
-            return List.of();
-        }
-        return headerOptions.isEmpty() ? List.of(FRONTEND) : List.of(FRONTEND, IPV6_FRONTEND);
+    /** Returns the internal frontends of a backend, in the order in which they are considered. */
+    private Stream<Frontend> frontends(BackendSection section) {
+        boolean waits = section.has("stick on") || section.has("stick match");
+        var main = new Frontend(false, waits);
+        return headerOptions.isEmpty()
+                ? Stream.of(main)
+                : Stream.of(new Frontend(true, waits), main);
+    }
+
+    /** Returns the internal frontends of all backends. */
+    List<Frontend> frontends() {
+        return frontends;
     }
 
     /** Returns the directives of an internal frontend, other than its mode and address. */
-    List<String> frontendLines(String name) {
+    List<String> frontendLines(Frontend frontend) {
+        List<String> lines = new ArrayList<>(lenientOptions);
         // The exception of a frontend also applies to the same option in the backend.
-        String everyClient = name.equals(FRONTEND) ? "0.0.0.0/0" : "::/0";
-        Stream<String> options =
-                Stream.concat(
-                        lenientOptions.stream(),
-                        headerOptions.stream().map(option -> option + " except " + everyClient));
-        // Requests that depend on a stick table wait until the old worker has handed it over.
-        String rules =
-                """
-                no log
-                tcp-request inspect-delay 1s
-                tcp-request content accept unless { req.hdr(registry-sticky) -m found }
-                tcp-request content accept if WAIT_END
-                http-request disable-l7-retry unless { method GET HEAD }
-                http-request set-var(txn.backend) req.hdr(registry-backend)
-                http-request add-header cookie %[req.fhdr(registry-cookie)] if { req.fhdr(registry-cookie) -m reg =. }
-                http-request del-header registry-backend
-                http-request del-header registry-cookie
-                http-request del-header registry-sticky
-                use_backend %[var(txn.backend)]
-                """;
-        return Stream.concat(options, rules.lines()).toList();
+        String everyClient = frontend.isIpv6() ? "::/0" : "0.0.0.0/0";
+        headerOptions.forEach(option -> lines.add(option + " except " + everyClient));
+        if (frontend.waits()) {
+            lines.add("tcp-request inspect-delay 1s");
+            lines.add("tcp-request content switch-mode http if WAIT_END");
+        }
+        """
+        no log
+        http-request disable-l7-retry unless { method GET HEAD }
+        http-request set-var(txn.backend) req.hdr(registry-backend)
+        http-request add-header cookie %[req.fhdr(registry-cookie)] if { req.fhdr(registry-cookie) -m reg =. }
+        http-request del-header registry-backend
+        http-request del-header registry-cookie
+        use_backend %[var(txn.backend)]
+        """
+                .lines()
+                .forEach(lines::add);
+        return lines;
     }
 }

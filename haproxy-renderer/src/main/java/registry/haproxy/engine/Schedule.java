@@ -20,6 +20,7 @@ final class Schedule {
     static final Duration RETRY = Duration.ofMillis(100);
 
     private static final Duration LONGEST = Duration.ofSeconds(3);
+    private static final Duration IDLE_DELAY = Duration.ofSeconds(10);
     private static final Duration CERTIFICATES = Duration.ofMinutes(1);
     private static final Duration FIRST_ANSWERS = Duration.ofSeconds(3);
     private static final Duration NEWER_ANSWERS = Duration.ofSeconds(1);
@@ -39,6 +40,7 @@ final class Schedule {
     private long inputAt;
     private long answeredAt;
     private long lookTook;
+    private long activeAt;
 
     Schedule(LongSupplier nanoTime) {
         this.nanoTime = nanoTime;
@@ -89,6 +91,27 @@ final class Schedule {
         nextFull = after(gentle(pause));
     }
 
+    /** Records that a server, an instance or the configuration has changed. */
+    void noteActivity() {
+        if (isIdle()) {
+            nextFull = after(SERVERS);
+        }
+        activeAt = nanoTime.getAsLong();
+    }
+
+    /**
+     * Returns whether nothing has changed for a while. Between full passes, the engine then only
+     * checks whether that is still true.
+     */
+    boolean isIdle() {
+        return isPast(activeAt + IDLE_DELAY.toNanos());
+    }
+
+    /** Schedules the next full pass after one that had nothing to do. */
+    void lookAtAllLater() {
+        lookAtAllAfter(isIdle() ? LONGEST : FULL);
+    }
+
     void lookAtAllSoon() {
         nextFull = after(RETRY);
     }
@@ -121,6 +144,7 @@ final class Schedule {
     /** There is another input, to be followed at once. */
     void replaced() {
         inputAt = nanoTime.getAsLong();
+        activeAt = inputAt;
         nextFull = inputAt;
         nextCertificates = inputAt;
     }

@@ -1,14 +1,19 @@
 package registry.haproxy.engine;
 
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.config.RendererConfig.CheckType;
 import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.runtime.Change;
 import registry.haproxy.runtime.Slot;
 
 /**
@@ -48,6 +53,32 @@ final class ServerStates {
     /** Records the servers of the running HAProxy, by backend. */
     void observe(Map<String, List<Slot>> servers) {
         lastKnown = servers;
+    }
+
+    /**
+     * Returns the commands that pass failed checks on to a new worker. Its state file lacks those
+     * that failed in the previous worker while the configuration was loading.
+     */
+    static List<Change> missedFailures(
+            ConfigRenderer renderer,
+            Map<String, List<Slot>> previous,
+            Map<String, List<Slot>> current) {
+        List<Change> changes = new ArrayList<>();
+        for (ServiceConfig service : renderer.config().services()) {
+            if (service.check().type() == CheckType.NONE) {
+                continue;
+            }
+            Set<Endpoint> failed =
+                    previous.getOrDefault(service.key(), List.of()).stream()
+                            .filter(slot ->
+                                    slot.isInService() && !slot.isUp() && slot.hasFailedCheck())
+                            .map(Slot::endpoint)
+                            .collect(Collectors.toSet());
+            current.getOrDefault(service.key(), List.of()).stream()
+                    .filter(slot -> slot.isUp() && failed.contains(slot.endpoint()))
+                    .forEach(slot -> changes.add(Change.markDown(service.key(), slot)));
+        }
+        return changes;
     }
 
     /** Returns the state file for the configuration that is rendered from the same arguments. */

@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -62,7 +63,7 @@ final class StateFiles {
     private void deleteOldFiles(Path newest) throws IOException {
         Pattern names = paths(haproxy);
         List<Path> old;
-        try (Stream<Path> files = Files.list(newest.resolveSibling(".").normalize())) {
+        try (Stream<Path> files = Files.list(Objects.requireNonNull(newest.getParent()))) {
             old =
                     files.filter(file -> names.matcher(file.toString()).matches())
                             .filter(file -> !file.equals(newest))

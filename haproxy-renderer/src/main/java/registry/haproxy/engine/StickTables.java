@@ -44,14 +44,15 @@ final class StickTables {
      * Returns the configuration with a local peer for each table that has no peers.
      *
      * @param bind the {@code bind} line of the local peer
+     * @param parsesTwice true from HAProxy 3.1, whose first pass warns about the unset variable
      */
-    static String addLocalPeer(String config, String bind) {
+    static String addLocalPeer(String config, String bind, boolean parsesTwice) {
         Matcher tables = TABLE_WITHOUT_PEERS.matcher(config);
         if (!config.contains("stick-table") || !tables.find()) {
             return config;
         }
+        String name = parsesTwice ? "${HAPROXY_LOCALPEER-local}" : "${HAPROXY_LOCALPEER}";
         return tables.replaceAll("$0 peers " + PEERS)
-                + "\npeers %s\n    %s\n    server \"${HAPROXY_LOCALPEER}\"\n"
-                        .formatted(PEERS, bind);
+                + "\npeers %s\n    %s\n    server \"%s\"\n".formatted(PEERS, bind, name);
     }
 }

@@ -61,7 +61,7 @@ public record Change(String what, List<Command> commands) {
         }
         boolean leavesDrain = slot.isDraining() && !wanted.draining() && !slot.isAgentEnabled();
         if (waitsForCheck && (!slot.isInService() || leavesDrain)) {
-            commands.addAll(markDown(server));
+            commands.addAll(enterDown(server));
         }
         boolean led = slot.hasAgent() && !wanted.draining();
         if (!slot.isInService()
@@ -104,7 +104,7 @@ public record Change(String what, List<Command> commands) {
             commands.add(new Command("enable health " + server, NOTHING));
         }
         if (waitsForCheck) {
-            commands.addAll(markDown(server));
+            commands.addAll(enterDown(server));
         }
         if (options.contains(" agent-check")) {
             commands.add(new Command("enable agent " + server, NOTHING));
@@ -127,6 +127,13 @@ public record Change(String what, List<Command> commands) {
         return new Change(what, extended);
     }
 
+    /** Takes a server out of load balancing until its check passes. */
+    public static Change markDown(String backend, Slot slot) {
+        String server = server(backend, slot);
+        return new Change(
+                "down " + server + " " + slot.endpoint(), List.of(set(server, "health down")));
+    }
+
     /** Lets a server receive traffic before its first check has passed. */
     public static Change markUp(String backend, Slot slot) {
         String server = server(backend, slot);
@@ -138,7 +145,7 @@ public record Change(String what, List<Command> commands) {
      * HAProxy ignores "health down" in maintenance, and marks a server as up when it leaves
      * maintenance. Passing through the drain state keeps new connections away in between.
      */
-    private static List<Command> markDown(String server) {
+    private static List<Command> enterDown(String server) {
         return List.of(set(server, "state drain"), set(server, "health down"));
     }
 

@@ -18,12 +18,12 @@ public interface RuntimeApi {
 
         /** A number of {@code show info}; 0 when it is not there. */
         default long info(String name) throws IOException {
-            return send("show info")
-                    .lines()
-                    .filter(line -> line.startsWith(name + ": "))
-                    .mapToLong(line -> Long.parseLong(line.substring(name.length() + 2).strip()))
-                    .findFirst()
-                    .orElse(0);
+            String info = "\n" + send("show info") + "\n";
+            String label = "\n" + name + ": ";
+            int start = info.indexOf(label) + label.length();
+            return start < label.length()
+                    ? 0
+                    : Long.parseLong(info.substring(start, info.indexOf('\n', start)).strip());
         }
 
         @Override

@@ -67,7 +67,7 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
     /** Reads until HAProxy hangs up, or until its prompt. */
     private static Reply read(UnixSocket connection, boolean untilPrompt) throws IOException {
         var reply = new Reply();
-        var chunk = new byte[64 << 10];
+        var chunk = new byte[16 << 10];
         try {
             InputStream in = connection.getInputStream();
             int count = in.read(chunk);

@@ -23,6 +23,7 @@ class CheckPolicyTest {
                     {}                    | timeout  check 9s; listen web; option httpchk    | ''                   | AFTER_CHECK
                     {}                    | default-server inter 5s; listen web; option httpchk | timeout check 5000ms | AFTER_CHECK
                     {timeout: 1s}         | listen web; option httpchk                       | timeout check 1000ms | AFTER_CHECK
+                    {}                    | listen web; default-server ssl verify none       | ''                   | AFTER_CHECK_UNLESS_ALONE
                     {type: none}          | listen web; option httpchk                       | ''                   | IMMEDIATE
                     {path: /up, host: h}  | listen web                                       | option httpchk; http-check send meth GET uri '/up' ver HTTP/1.1 hdr Host h; http-check expect status 200-399; timeout check 2000ms | AFTER_CHECK
                     """)

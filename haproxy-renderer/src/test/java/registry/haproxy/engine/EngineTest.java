@@ -28,6 +28,7 @@ import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.catalog.HealthAnswer;
 import registry.haproxy.config.InputReader;
 import registry.haproxy.config.RendererConfig;
+import registry.haproxy.runtime.HaproxyVersion;
 
 class EngineTest {
     @TempDir private Path folder;
@@ -129,6 +130,23 @@ class EngineTest {
         assertThat(haproxy.changes()).containsExactly("set server a/srv1 addr 10.0.0.1 port 80");
         assertThat(status.problem())
                 .contains("refuses \"set server a/srv1 addr 10.0.0.1 port 80\"");
+    }
+
+    @Test
+    void checkThatFailsDuringAReloadIsPassedToTheNewWorker() {
+        String server = RecordingRuntimeApi.HEADER + "3 a 1 srv1 10.0.0.1 %d 0 1 9 80 %d 0\n";
+        long version =
+                new ConfigRenderer(config, HaproxyVersion.OLDEST).version(Map.of("a", 1, "b", 8));
+        haproxy.reply("get var proc.cfgver", "proc.cfgver: type=sint value=<" + version + ">");
+        haproxy.reply("show info", "Version: 2.4\nPid: 7")
+                .reply("show servers state", server.formatted(0, 17));
+        answer("a", 1);
+        answer("b");
+        engine.pass(Set.of(), true);
+        haproxy.reply("show info", "Version: 2.4\nPid: 8")
+                .reply("show servers state", server.formatted(2, 15));
+        engine.pass(Set.of(), false);
+        assertThat(haproxy.changes()).containsExactly("set server a/srv1 health down");
     }
 
     @Test

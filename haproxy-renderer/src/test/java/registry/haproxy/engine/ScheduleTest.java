@@ -66,4 +66,20 @@ class ScheduleTest {
         assertThat(schedule.takeReload("weight")).isFalse();
         schedule.nothingRefused();
     }
+
+    @Test
+    void fullPassesAreRareWhileIdleAndResumeWithTheFirstChange() {
+        schedule.lookAtAllLater();
+        pass(Schedule.FULL);
+        assertThat(schedule.isFullDue()).isTrue();
+        pass(Duration.ofSeconds(10));
+        assertThat(schedule.isIdle()).isTrue();
+        schedule.lookAtAllLater();
+        pass(Schedule.FULL);
+        assertThat(schedule.isFullDue()).isFalse();
+        schedule.noteActivity();
+        pass(Schedule.SERVERS);
+        assertThat(schedule.isIdle()).isFalse();
+        assertThat(schedule.isFullDue()).isTrue();
+    }
 }
