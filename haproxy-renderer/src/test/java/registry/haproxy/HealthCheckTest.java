@@ -135,6 +135,24 @@ final class HealthCheckTest extends CompanionSite {
         }
     }
 
+    /** HAProxy warns when it loads a server as down, which would keep it from starting. */
+    @Test
+    void savedStateIsCompatibleWithZeroWarning() throws Exception {
+        try (var primary = new BackendServer("primary");
+                var replica = new BackendServer("replica")) {
+            replica.failChecks();
+            registry.put("web", "w1", "127.0.0.1", primary.port());
+            registry.put("web", "w2", "127.0.0.1", replica.port());
+            start(configWith("global: [zero-warning]", service("mode: tcp")));
+            awaitSavedState(primary.port(), slot -> slot.isInService());
+            awaitSavedState(replica.port(), slot -> slot.hasFailedCheck());
+            replica.stallChecks();
+            reload();
+            assertThat(processes().failed()).isZero();
+            assertOnlyServedBy("primary");
+        }
+    }
+
     @Test
     void slowStartSurvivesReloads() throws Exception {
         try (var warm = new BackendServer("warm");

@@ -215,6 +215,8 @@ public final class ConfigFile {
                 .filter(line -> line.startsWith(level))
                 // The state file is there from the first reload on.
                 .filter(line -> !line.matches(".*( found in configuration| server state file ).*"))
+                // Loading the saved state logs each server that is not simply up.
+                .filter(line -> !line.matches(".* Server \\S+/\\S+ (is|remains|enters) .*"))
                 .map(line -> explain(line, candidate, text));
     }
 

@@ -60,6 +60,7 @@ public final class ConfigRenderer {
     private final ConfigTemplate template;
     private final Map<String, String> places;
     private final boolean ownStateFile;
+    private final boolean forbidsWarnings;
 
     /** What HAProxy reads beside our file. */
     private final String others;
@@ -107,6 +108,7 @@ public final class ConfigRenderer {
                         .map(raw -> raw.replaceFirst("#.*", "").strip().replaceAll("\\s+", " "))
                         .toList();
         this.ownStateFile = isGiven("server-state-file");
+        this.forbidsWarnings = isGiven("zero-warning");
         // The first rendering lacks the lines that depend on the sections, which are read from it.
         String userText = text();
         this.settings = ConfigTemplate.settings(userText);
@@ -187,6 +189,11 @@ public final class ConfigRenderer {
 
     private String lastDirective(ServiceConfig service, String keyword) {
         return section(service.key()).last(keyword).orElse("");
+    }
+
+    /** Returns whether HAProxy fails to start if loading the configuration causes a warning. */
+    boolean forbidsWarnings() {
+        return forbidsWarnings;
     }
 
     RouteMaps routes() {

@@ -109,8 +109,7 @@ public final class Reloader {
      *     is better than {@code config}
      */
     synchronized void prepareStart(RenderedConfig config, boolean complete) throws IOException {
-        // The socket may be away for a moment in the middle of a reload.
-        if (pending != null && nanoTime.getAsLong() - pending.sent() < PATIENCE.toNanos()) {
+        if (isWaitingForLoad()) {
             return;
         }
         pending = null;
@@ -127,6 +126,24 @@ public final class Reloader {
         }
         rejected = null;
         write(config);
+    }
+
+    /**
+     * Returns whether a requested reload explains why no worker responds. In HAProxy 3.1 and later,
+     * none does while the new worker retries a port that is in use.
+     */
+    private boolean isWaitingForLoad() {
+        Pending reload = pending;
+        if (reload == null || master == null) {
+            return false;
+        }
+        long age = nanoTime.getAsLong() - reload.sent();
+        try {
+            return age < PATIENCE.toNanos()
+                    || age < LONGEST_LOAD.toNanos() && master.look().old().contains(worker);
+        } catch (IOException e) {
+            return false;
+        }
     }
 
     /**
@@ -225,7 +242,7 @@ public final class Reloader {
             lastReload = now;
             Duration took = Duration.ofNanos(now - waiting.begun()).truncatedTo(ChronoUnit.MILLIS);
             LOG.info("HAProxy runs config_version={} after {}", loaded, GoDuration.format(took));
-        } else if (seen != null && seen.failed() > waiting.failedBefore()) {
+        } else if (seen != null && hasFailed(seen, waiting, now)) {
             pending = null;
             file.restoreGood();
             reject(
@@ -248,6 +265,16 @@ public final class Reloader {
                     "HAProxy has lost a reload, asking again config_version={}", waiting.version());
             send(asked, waiting);
         }
+    }
+
+    /**
+     * HAProxy 3.2 does not count consecutive failures, but it lists no current worker after one.
+     */
+    private static boolean hasFailed(Master.Processes seen, Pending reload, long now) {
+        return seen.failed() > reload.failedBefore()
+                || seen.failed() > 0
+                        && seen.workers().isEmpty()
+                        && now - reload.sent() >= PATIENCE.toNanos();
     }
 
     private boolean rejectIfInvalid(RenderedConfig config) throws IOException {

@@ -37,6 +37,7 @@ final class ServerStates {
             srv_fqdn srv_port srvrecord
             """;
 
+    private static final int RUNNING = 2;
     private static final int CHECK_CONFIGURED_AND_ENABLED = 0x06;
 
     private Map<String, List<Slot>> lastKnown;
@@ -56,8 +57,8 @@ final class ServerStates {
     }
 
     /**
-     * Returns the commands that pass failed checks on to a new worker. Its state file lacks those
-     * that failed in the previous worker while the configuration was loading.
+     * Returns the commands that pass failed checks on to a new worker. Its state file lacks the
+     * checks that failed in the previous worker while the configuration was loading.
      */
     static List<Change> missedFailures(
             ConfigRenderer renderer,
@@ -103,7 +104,8 @@ final class ServerStates {
                 Slot slot = known.get(member.endpoint());
                 // Without a check, nothing would bring a server back that is saved as down.
                 if (slot == null ? startsDown : slot.isUp() || check.isChecked()) {
-                    appendLine(out, service.key(), server, member, slot);
+                    appendLine(
+                            out, service.key(), server, member, slot, renderer.forbidsWarnings());
                 }
             }
         }
@@ -137,7 +139,8 @@ final class ServerStates {
             String backend,
             PlacedServer server,
             DesiredServer member,
-            @Nullable Slot slot) {
+            @Nullable Slot slot,
+            boolean forbidsWarnings) {
         int admin = member.draining() ? Slot.FORCED_DRAIN : 0;
         int weight = member.draining() ? 0 : member.weight();
         int configuredWeight = weight;
@@ -145,6 +148,13 @@ final class ServerStates {
             admin = slot.admin() & (Slot.FORCED_MAINTENANCE | Slot.FORCED_DRAIN);
             weight = slot.weight();
             configuredWeight = ConfigRenderer.AGENT_WEIGHT;
+        }
+        int state = slot == null ? 0 : slot.operational();
+        if (forbidsWarnings) {
+            // HAProxy warns about every saved state other than running or maintenance. A server in
+            // maintenance is put back into service like a new one.
+            admin = state == 0 ? Slot.FORCED_MAINTENANCE : 0;
+            state = RUNNING;
         }
         // HAProxy ignores all check results of a server whose saved check status is 0.
         int checkStatus = Math.max(1, slot == null ? 0 : slot.checkStatus());
@@ -154,7 +164,7 @@ final class ServerStates {
             server.id(),
             server.name(),
             member.endpoint().addressText(),
-            slot == null ? 0 : slot.operational(),
+            state,
             admin,
             weight,
             configuredWeight,

@@ -18,7 +18,7 @@ import registry.haproxy.config.Printable;
  * rows, so fields are read in place instead of being split into strings.
  */
 public final class ServerStateParser {
-    /** The columns that change with time, or with every check, while a server stays the same. */
+    /** The columns that change with time or with every check, even for a stable server. */
     private static final Set<String> VOLATILE_COLUMNS =
             Set.of(
                     "srv_time_since_last_change",
