@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -73,6 +74,20 @@ class JsonTest {
     })
     void componentsGetConsulsNames(String component, String name) {
         assertThat(new GoNames().translate(component)).isEqualTo(name);
+    }
+
+    /** A parser that caches a field name returns the same string again. */
+    @Test
+    void readsLongFieldNamesWithoutRetainingThem() {
+        for (int length : new int[] {1_000, 60_000}) {
+            byte[] json = Json.write(Map.of("x".repeat(length), 1));
+            String name = Json.tree(json).fieldNames().next();
+            assertThat(Json.tree(json).fieldNames().next()).hasSize(length).isNotSameAs(name);
+            name = Json.read(json, JsonNode.class).fieldNames().next();
+            assertThat(Json.read(json, JsonNode.class).fieldNames().next())
+                    .hasSize(length)
+                    .isNotSameAs(name);
+        }
     }
 
     @Test
