@@ -65,7 +65,10 @@ final class HostResolver implements AutoCloseable {
         return Map.copyOf(addresses);
     }
 
-    /** Resolves exactly these names from now on, and waits briefly for those that are new. */
+    /**
+     * Resolves exactly these names from now on, and waits briefly for the first lookup of each new
+     * name.
+     */
     void track(Set<String> names) throws InterruptedException {
         startRefreshers(names).await(FIRST_LOOKUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     }

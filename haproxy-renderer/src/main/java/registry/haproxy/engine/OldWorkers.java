@@ -99,9 +99,7 @@ final class OldWorkers {
             }
         });
         if (!due.isEmpty()) {
-            for (long pid : master.look().oldExcept(worker)) {
-                close(master.worker(pid), pid, due);
-            }
+            closeInAll(master, worker, due);
         }
         tracked.forEach((server, entry) -> {
             if (due.contains(server)) {
@@ -155,6 +153,21 @@ final class OldWorkers {
     private static Map<String, List<Slot>> servers(Session worker) throws IOException {
         String reply = worker.send("show servers state");
         return reply.startsWith("Can't find the target PID") ? Map.of() : Slot.parse(reply);
+    }
+
+    /** A worker that does not respond must not keep the connections of the other workers open. */
+    private static void closeInAll(Master master, long worker, Set<Server> due) throws IOException {
+        IOException failure = null;
+        for (long pid : master.look().oldExcept(worker)) {
+            try {
+                close(master.worker(pid), pid, due);
+            } catch (IOException e) {
+                failure = e;
+            }
+        }
+        if (failure != null) {
+            throw failure;
+        }
     }
 
     private static void close(Session worker, long pid, Set<Server> due) throws IOException {

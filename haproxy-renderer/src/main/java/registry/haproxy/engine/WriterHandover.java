@@ -25,7 +25,7 @@ import registry.haproxy.runtime.Slot;
  *   <li>A later pass finds no connection in any worker and puts the new writer into service.
  * </ol>
  *
- * <p>Each step is derived from what HAProxy reports, so a handover continues after a restart.
+ * <p>Each step is derived from HAProxy's state, so a handover continues after a restart.
  */
 final class WriterHandover {
     /** A row of {@code show sess}: the ID, frontend, backend and server of a stream. */
