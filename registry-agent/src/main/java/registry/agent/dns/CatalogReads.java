@@ -301,9 +301,11 @@ final class CatalogReads {
             return ask(method, name, params, Consistency.DEFAULT);
         }
         Answer reply = ask(method, name, params, Consistency.STALE);
-        return reply.lastContactMillis() <= config.maxStale().toMillis()
-                ? reply
-                : ask(method, name, params, Consistency.DEFAULT);
+        return isTooOld(reply) ? ask(method, name, params, Consistency.DEFAULT) : reply;
+    }
+
+    private boolean isTooOld(Answer reply) {
+        return reply.lastContactMillis() > config.maxStale().toMillis();
     }
 
     private Answer ask(
@@ -311,7 +313,7 @@ final class CatalogReads {
         var request = ServerRequest.now(method, name, params).with(consistency);
         boolean mayBeCached = isFar && consistency == Consistency.STALE;
         Answer now = mayBeCached ? lastAnswers.find(request) : serverClient.readNow(request);
-        if (now != null) {
+        if (now != null && !(mayBeCached && isTooOld(now))) {
             return now;
         }
         if (!mayWait) {

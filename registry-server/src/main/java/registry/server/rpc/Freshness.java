@@ -2,7 +2,7 @@ package registry.server.rpc;
 
 import registry.server.raft.Consensus;
 
-/** How suitable the state of a server is for stale reads, ordered from best to worst. */
+/** The suitability of a server's state for stale reads, ordered from best to worst. */
 public enum Freshness {
     /** The state is at most a few seconds behind the leader's. */
     CURRENT,

@@ -170,7 +170,10 @@ final class ReadHandler {
         if (known != null && !isTooOld(known, maxStale)) {
             return answer(read, known, true);
         }
-        Answer reply = read(read.request(), maxStale);
+        // A blocking query has already spent its wait time on the cached entry.
+        ServerRequest request =
+                known == null ? read.request() : read.request().waiting(0, Duration.ZERO);
+        Answer reply = read(request, maxStale);
         if (mayBeKept) {
             agentCache.keep(client, serverClient, read.request(), reply);
         }
@@ -186,7 +189,8 @@ final class ReadHandler {
             lines.add(new Header("X-Cache", isKept ? "HIT" : "MISS"));
             if (isKept) {
                 // As in Consul, Age is 0 while the entry is being refreshed in the background.
-                long ageSeconds = reply.known().leader() ? 0 : reply.lastContactMillis() / 1_000;
+                boolean isRefreshed = mayBeKept(read) && reply.known().leader();
+                long ageSeconds = isRefreshed ? 0 : reply.lastContactMillis() / 1_000;
                 lines.add(new Header("Age", Long.toString(ageSeconds)));
             }
         }
