@@ -1,9 +1,8 @@
 package registry.server.fsm;
 
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
 import registry.api.ApiException;
 import registry.server.dedup.CurrentWrite;
@@ -19,7 +18,7 @@ import registry.server.state.Op;
  */
 public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
         implements Proposer {
-    private static final long PATIENCE_SECONDS = 30;
+    private static final WriteTimeout TIMEOUT = new WriteTimeout(Duration.ofSeconds(30));
 
     @Override
     public Object propose(Op wanted) {
@@ -35,20 +34,13 @@ public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
 
     private static Object await(CompletableFuture<Object> applied) {
         try {
-            Object result = applied.get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+            Object result = TIMEOUT.await(applied);
             if (result instanceof ApiException refusal) {
                 throw refusal;
             }
             return result;
         } catch (ExecutionException e) {
             throw ApiException.of(e);
-        } catch (TimeoutException e) {
-            throw new ApiException(
-                    ApiException.Kind.UNKNOWN,
-                    "no answer from the log within "
-                            + PATIENCE_SECONDS
-                            + "s, the write may or may not have been applied",
-                    e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new ApiException(

@@ -1,0 +1,57 @@
+package registry.it.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.time.Duration;
+import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import registry.api.client.RegistryClient;
+import registry.it.Cluster;
+import registry.it.Node;
+import registry.it.NodeLogs;
+
+/** Verifies that writes time out while a membership change is blocked on the leader's disk. */
+@Tag("soak")
+@ExtendWith(NodeLogs.class)
+final class WriteTimeoutIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(120);
+    private static final byte[] VALUE = "value".getBytes(UTF_8);
+
+    @Test
+    void writeTimesOutWhenDiskStallsDuringVoterChange() throws Exception {
+        try (Cluster cluster = Cluster.of(1).later(2).disks(128).start()) {
+            Assumptions.assumeTrue(cluster.hasNetwork());
+            Node leader = cluster.node("s1");
+            RegistryClient client = leader.client();
+            assertThat(client.put("/v1/kv/before", VALUE, TIMEOUT).text()).isEqualTo("true");
+
+            // The only voter cannot transfer leadership, so it tries to add the new servers.
+            leader.hangDisk();
+            cluster.node("s2").agent().spawn();
+            cluster.node("s3").agent().spawn();
+            await().atMost(TIMEOUT).until(() -> isChangingMembers(leader));
+
+            RegistryClient.Answer response = client.put("/v1/kv/stalled", VALUE, TIMEOUT);
+            assertThat(response.isOk()).isFalse();
+            assertThat(response.text()).contains("timed out after 30s waiting for the Raft log");
+
+            leader.resumeDisk();
+            await().atMost(TIMEOUT).until(() -> client.put("/v1/kv/after", VALUE, TIMEOUT).isOk());
+        }
+    }
+
+    /** A change is logged only when it is complete, so this looks at the leader's threads. */
+    private static boolean isChangingMembers(Node leader) throws Exception {
+        String jcmd = System.getProperty("java.home") + "/bin/jcmd";
+        Process dump =
+                new ProcessBuilder(jcmd, Long.toString(leader.agent().pid()), "Thread.print")
+                        .redirectErrorStream(true)
+                        .start();
+        return new String(dump.getInputStream().readAllBytes(), UTF_8)
+                .contains("RaftMembers.change");
+    }
+}

@@ -1,0 +1,79 @@
+package registry.server.fsm;
+
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
+import registry.api.ApiException;
+import registry.api.json.GoDuration;
+
+/**
+ * Limits how long writes wait for the Raft log.
+ *
+ * <p>A timed wait on a virtual thread schedules and cancels a timer, which costs about a tenth of
+ * the CPU time of a small write. Instead, one thread checks all deadlines periodically while any
+ * write is pending. That thread uses neither Raft's locks nor the disk, so timeouts also fire when
+ * Raft's own threads are blocked, for example by a stalled disk during a voter change. Thread-safe.
+ */
+final class WriteTimeout {
+    /** A timeout fires late by at most this fraction of its duration. */
+    private static final int CHECKS_PER_TIMEOUT = 30;
+
+    private final Duration timeout;
+
+    /** The deadlines of the pending writes, by {@link System#nanoTime}. */
+    private final Map<CompletableFuture<?>, Long> deadlines = new ConcurrentHashMap<>();
+
+    private final AtomicBoolean checking = new AtomicBoolean();
+
+    WriteTimeout(Duration timeout) {
+        this.timeout = timeout;
+    }
+
+    /**
+     * Waits for the result of a proposal. A timeout leaves the proposal itself pending, because it
+     * still occupies the Raft queue and may be applied later.
+     *
+     * @throws ExecutionException if the proposal fails or, with an unknown outcome, times out
+     */
+    <T> T await(CompletableFuture<T> proposal) throws ExecutionException, InterruptedException {
+        CompletableFuture<T> result = proposal.copy();
+        deadlines.put(result, System.nanoTime() + timeout.toNanos());
+        try {
+            if (claimChecking()) {
+                Thread.ofVirtual().name("write-timeout").start(this::checkDeadlines);
+            }
+            return result.get();
+        } finally {
+            deadlines.remove(result);
+        }
+    }
+
+    private boolean claimChecking() {
+        return checking.compareAndSet(false, true);
+    }
+
+    private void checkDeadlines() {
+        do {
+            LockSupport.parkNanos(timeout.toNanos() / CHECKS_PER_TIMEOUT);
+            long now = System.nanoTime();
+            deadlines.forEach((result, deadline) -> {
+                if (now - deadline >= 0) {
+                    result.completeExceptionally(timedOut());
+                }
+            });
+            // Release before looking, so that a new write is either seen here or starts a thread.
+            checking.set(false);
+        } while (!deadlines.isEmpty() && claimChecking());
+    }
+
+    private ApiException timedOut() {
+        return new ApiException(
+                ApiException.Kind.UNKNOWN,
+                "timed out after %s waiting for the Raft log, the write may or may not have been applied"
+                        .formatted(GoDuration.format(timeout)));
+    }
+}
