@@ -104,6 +104,17 @@ final class HttpFloodIT {
                                 ""),
                         new Flood(
                                 "waits", 2_500, get("/v1/catalog/nodes?stale&index=99999999"), ""),
+                        new Flood(
+                                "large-waits",
+                                1_500,
+                                get(
+                                        "/v1/catalog/service/x?stale&index=99999999"
+                                                + ("&tag=" + "t".repeat(100)).repeat(100)),
+                                ""),
+                        new Flood(
+                                "defaults",
+                                1_500,
+                                put("/v1/txn", list("{\"Check\":{\"Check\":{}}}", 128))),
                         new Flood("keys", 1_000, get("/v1/kv/k?keys")),
                         new Flood(
                                 "filters",

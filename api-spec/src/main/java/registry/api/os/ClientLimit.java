@@ -55,6 +55,12 @@ public final class ClientLimit {
     public static final ClientLimit RPC_READS =
             new ClientLimit(EIGHTH_OF_HEAP / WAITING_READ, 12_000);
 
+    /**
+     * Bytes of large requests that await a server's response. Without this limit, one HTTP client
+     * could use up its agent's share of {@link #RPC_REQUESTS} and so block the agent's connection.
+     */
+    public static final ClientLimit FORWARDED_REQUESTS = quarterEach(EIGHTH_OF_HEAP / COPIES);
+
     /** Bytes of large requests on port 8300, until they are answered. */
     public static final ClientLimit RPC_REQUESTS =
             new ClientLimit(EIGHTH_OF_HEAP / COPIES, Integer.MAX_VALUE);

@@ -8,6 +8,7 @@ import java.util.concurrent.TimeoutException;
 import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.io.Content;
 import org.eclipse.jetty.server.Request;
+import registry.server.rpc.Trait;
 import registry.agent.config.AgentConfig.Limits;
 import registry.agent.http.Routing.Routed;
 import registry.agent.http.route.Route;
@@ -28,6 +29,8 @@ final class BodyReader {
     /** Smaller bodies are not counted. */
     private static final int SMALL = 4 << 10;
 
+    private static final int TXN_GROWTH_FACTOR = 16;
+    private static final int MAX_TXN_GROWTH = 64 << 10;
     private static final int PIECE = 16 << 10;
     private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(30);
 
@@ -112,10 +115,12 @@ final class BodyReader {
         long total = 0;
         boolean isCounted = false;
         while (true) {
-            if (!isCounted && Math.max(total, declared) > SMALL && declared <= limit) {
+            if (!isCounted
+                    && decodedSize(route, Math.max(total, declared)) > SMALL
+                    && declared <= limit) {
                 // Nobody sends all of it only to learn that the token is unknown.
                 dispatcher.checkEarly(routed);
-                take(request, routed.client(), declared < 0 ? limit : declared);
+                take(request, routed.client(), decodedSize(route, declared < 0 ? limit : declared));
                 isCounted = true;
             }
             int read = read(in, piece);
@@ -142,6 +147,16 @@ final class BodyReader {
             throw tooLarge(route, total);
         }
         return kept.toByteArray();
+    }
+
+    /**
+     * Estimates the size of a body after decoding. The operations of a transaction are filled in
+     * with default values and serialized again, which can make a short body many times longer.
+     */
+    private static long decodedSize(Route route, long bytes) {
+        return route.is(Trait.TXN_BODY)
+                ? bytes + Math.min(TXN_GROWTH_FACTOR * bytes, MAX_TXN_GROWTH)
+                : bytes;
     }
 
     private static void take(Request request, Object client, long bytes) {

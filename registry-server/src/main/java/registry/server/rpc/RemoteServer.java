@@ -1,5 +1,6 @@
 package registry.server.rpc;
 
+import registry.api.os.ClientLimit;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -31,6 +32,10 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     private static final long ROOM_MILLIS = 1_000;
 
     private static final int STATUS_MILLIS = 1_000;
+
+    /** Smaller requests are bounded by the number of connections that a client may open. */
+    private static final int MAX_UNCOUNTED_BYTES = 1 << 10;
+
     private static final AtomicLong IDS = new AtomicLong();
 
     private final String address;
@@ -103,6 +108,23 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
         long id = IDS.incrementAndGet();
         int patience = attempts.patienceMillis(System.nanoTime());
         byte[] body = new RpcCodec.Ask(forwards, patience, id, attempts.id(), wanted).bytes();
+        boolean isCounted = body.length > MAX_UNCOUNTED_BYTES && !wanted.client().isEmpty();
+        try (var _ =
+                isCounted
+                        ? ClientLimit.FORWARDED_REQUESTS.take(wanted.client(), body.length)
+                        : null) {
+            return send(open, id, body, wanted, attempts, patience);
+        }
+    }
+
+    private Answer send(
+            PeerConnection open,
+            long id,
+            byte[] body,
+            ServerRequest wanted,
+            Attempts attempts,
+            int patience)
+            throws InterruptedException {
         boolean isWrite = wanted.isWrite();
         long hold = wanted.minIndex() == 0 ? 0 : Math.max(0, wanted.maxWait().toMillis());
         long limit = (isWrite ? WRITE_MILLIS : hold + hold / 16) + patience + GRACE_MILLIS;

@@ -1,5 +1,7 @@
 package registry.server.rpc;
 
+import registry.api.os.ClientLimit;
+import java.util.Collections;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -517,5 +519,22 @@ class ServerRpcTest {
         }
         assertThat(leader.consensus.index()).as("seed %d", seed).isEqualTo(before);
         assertThat(write(sentOn, set("a", "1"))).isTrue();
+    }
+
+    @Test
+    void largeForwardedRequestWaitsOnlyForItsOwnClient() throws InterruptedException {
+        ServerRequest small = ServerRequest.now("GET /v1/catalog/service/", "web", Map.of());
+        ServerRequest large =
+                ServerRequest.now(
+                        "GET /v1/catalog/service/",
+                        "web",
+                        Map.of("tag", Collections.nCopies(200, "some-tag")));
+        assertThat(sentOn.read(small).status()).isEqualTo(200);
+        try (var _ = ClientLimit.FORWARDED_REQUESTS.take("flooder", Long.MAX_VALUE)) {
+            var delayed = new TestServer.Pending(() -> sentOn.read(large.askedBy("flooder")));
+            assertThat(sentOn.read(large.askedBy("other")).status()).isEqualTo(200);
+            assertThat(sentOn.read(small.askedBy("flooder")).status()).isEqualTo(200);
+            assertThatThrownBy(delayed::join).hasMessageContaining("Too many large requests");
+        }
     }
 }
