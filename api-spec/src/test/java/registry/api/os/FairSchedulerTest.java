@@ -1,5 +1,6 @@
 package registry.api.os;
 
+import java.time.Duration;
 import static java.util.concurrent.TimeUnit.MINUTES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -66,7 +67,17 @@ class FairSchedulerTest {
     }
 
     @Test
-    void pausesClientThatOccupiesEveryCarrier() {
+void shrinksBatchAfterSlowBatch() throws InterruptedException {
+submit("flooder", 10 * BATCH_SIZE);
+List<Runnable> first = List.copyOf(started);
+await().during(Duration.ofMillis(50)).until(() -> started.size() == first.size());
+started.clear();
+complete(first);
+await().atMost(1, MINUTES).until(() -> !started.isEmpty());
+await().during(Duration.ofMillis(50)).until(() -> started.size() <= BATCH_SIZE / 4);
+}
+
+@Test void pausesClientThatOccupiesEveryCarrier() {
         submit("flooder", CARRIERS);
         // Each probe completes immediately, so the batch never fills up.
         await().atMost(1, MINUTES)
