@@ -23,8 +23,9 @@ import org.jspecify.annotations.Nullable;
  *   <li>Tasks start immediately until the client has {@link #BATCH_SIZE} runnable threads, or until
  *       a periodic check finds that it has enough runnable threads to occupy every carrier.
  *   <li>The client is then paused, and its new tasks are queued.
- *   <li>As soon as the client leaves a carrier free, its next batch of tasks starts. The batch shrinks while batches take
- *       long to complete, because other threads may have to wait for a whole batch.
+ *   <li>As soon as the client leaves a carrier free, its next batch of tasks starts. The batch
+ *       shrinks while batches take long to complete, because other threads may have to wait for a
+ *       whole batch.
  * </ol>
  *
  * <p>Threads that wait, for example for Raft or in a blocking query, are not runnable and do not
@@ -40,7 +41,7 @@ public final class FairScheduler {
     static final int BATCH_SIZE = 32;
 
     private static final long TARGET_BATCH_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
-private static final long CHECK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long CHECK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long PAUSED_CHECK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
     private final int carriers;
@@ -152,7 +153,7 @@ private static final long CHECK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(1
         private final List<Task> started = new ArrayList<>();
         private final Queue<Task> queued = new ArrayDeque<>();
         private int batchSize = BATCH_SIZE;
-private boolean paused;
+        private boolean paused;
         private long pausedAtNanos;
 
         /** Forgets the tasks that have completed or are waiting, and counts the rest. */
@@ -168,8 +169,11 @@ private boolean paused;
 
         void admitBatch(List<Task> admitted) {
             boolean wasSlow = paused && System.nanoTime() - pausedAtNanos > TARGET_BATCH_NANOS;
-batchSize = Math.min(BATCH_SIZE, wasSlow ? Math.max(carriers, batchSize / 4) : 2 * batchSize);
-while (started.size() < batchSize && !queued.isEmpty()) {
+            batchSize =
+                    Math.min(
+                            BATCH_SIZE,
+                            wasSlow ? Math.max(carriers, batchSize / 4) : 2 * batchSize);
+            while (started.size() < batchSize && !queued.isEmpty()) {
                 Task task = queued.remove();
                 started.add(task);
                 admitted.add(task);

@@ -67,17 +67,18 @@ class FairSchedulerTest {
     }
 
     @Test
-void shrinksBatchAfterSlowBatch() throws InterruptedException {
-submit("flooder", 10 * BATCH_SIZE);
-List<Runnable> first = List.copyOf(started);
-await().during(Duration.ofMillis(50)).until(() -> started.size() == first.size());
-started.clear();
-complete(first);
-await().atMost(1, MINUTES).until(() -> !started.isEmpty());
-await().during(Duration.ofMillis(50)).until(() -> started.size() <= BATCH_SIZE / 4);
-}
+    void shrinksBatchAfterSlowBatch() throws InterruptedException {
+        submit("flooder", 10 * BATCH_SIZE);
+        List<Runnable> first = List.copyOf(started);
+        await().during(Duration.ofMillis(50)).until(() -> started.size() == first.size());
+        started.clear();
+        complete(first);
+        await().atMost(1, MINUTES).until(() -> !started.isEmpty());
+        await().during(Duration.ofMillis(50)).until(() -> started.size() <= BATCH_SIZE / 4);
+    }
 
-@Test void pausesClientThatOccupiesEveryCarrier() {
+    @Test
+    void pausesClientThatOccupiesEveryCarrier() {
         submit("flooder", CARRIERS);
         // Each probe completes immediately, so the batch never fills up.
         await().atMost(1, MINUTES)

@@ -7,6 +7,7 @@ import java.util.function.LongSupplier;
 import registry.api.ApiException;
 import registry.server.dedup.CurrentWrite;
 import registry.server.raft.Consensus;
+import registry.server.raft.WriteTimeout;
 import registry.server.rpc.Proposer;
 import registry.server.state.Op;
 

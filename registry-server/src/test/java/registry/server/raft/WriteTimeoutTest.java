@@ -1,4 +1,4 @@
-package registry.server.fsm;
+package registry.server.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

@@ -1,4 +1,4 @@
-package registry.server.fsm;
+package registry.server.raft;
 
 import java.time.Duration;
 import java.util.Map;
@@ -18,7 +18,7 @@ import registry.api.json.GoDuration;
  * write is pending. That thread uses neither Raft's locks nor the disk, so timeouts also fire when
  * Raft's own threads are blocked, for example by a stalled disk during a voter change. Thread-safe.
  */
-final class WriteTimeout {
+public final class WriteTimeout {
     /** A timeout fires late by at most this fraction of its duration. */
     private static final int CHECKS_PER_TIMEOUT = 30;
 
@@ -29,7 +29,7 @@ final class WriteTimeout {
 
     private final AtomicBoolean checking = new AtomicBoolean();
 
-    WriteTimeout(Duration timeout) {
+    public WriteTimeout(Duration timeout) {
         this.timeout = timeout;
     }
 
@@ -39,7 +39,8 @@ final class WriteTimeout {
      *
      * @throws ExecutionException if the proposal fails or, with an unknown outcome, times out
      */
-    <T> T await(CompletableFuture<T> proposal) throws ExecutionException, InterruptedException {
+    public <T> T await(CompletableFuture<T> proposal)
+            throws ExecutionException, InterruptedException {
         CompletableFuture<T> result = proposal.copy();
         deadlines.put(result, System.nanoTime() + timeout.toNanos());
         try {
