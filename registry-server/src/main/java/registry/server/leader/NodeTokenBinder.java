@@ -1,12 +1,12 @@
 package registry.server.leader;
 
 import java.time.Duration;
-import java.util.HashSet;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.Node;
+import registry.api.os.BoundedCache;
+import registry.api.os.Strings;
 import registry.server.catalog.CatalogTable;
 import registry.server.rpc.Proposer;
 import registry.server.state.Keys;
@@ -29,8 +29,8 @@ public final class NodeTokenBinder {
     private final Proposer proposer;
     private final Members members;
 
-    /** What the log has told. */
-    private final Set<NodeToken> refused = new HashSet<>();
+    /** The mismatched tokens that were logged. A member can announce any number of digests. */
+    private final BoundedCache<NodeToken, Boolean> logged = new BoundedCache<>(1 << 20);
 
     public NodeTokenBinder(StateStore store, Proposer proposer, Members members) {
         this.store = store;
@@ -59,7 +59,11 @@ public final class NodeTokenBinder {
     private void bind(@Nullable String bound, NodeToken announced) {
         if (bound == null) {
             proposer.propose(new AclOp.BindNode(announced));
-        } else if (!bound.equals(announced.digest()) && refused.add(announced)) {
+        } else if (!bound.equals(announced.digest()) && logged.get(announced) == null) {
+            logged.put(
+                    announced,
+                    true,
+                    Strings.heapBytes(announced.node()) + Strings.heapBytes(announced.digest()));
             log.warn(
                     "agent has the rights of the anonymous token, its node is bound to another secret;"
                             + " if the machine was installed anew, deregister the node: node={}",
