@@ -164,7 +164,7 @@ final class HealthCheckTest extends CompanionSite {
             registry.put("web", "w2", "127.0.0.1", cold.port());
             awaitSavedState(cold.port(), slot -> slot.isWarmingUp());
             reload();
-            assertThat(server(cold.port()).isWarmingUp()).isTrue();
+            awaitServer(cold.port(), slot -> slot.isWarmingUp());
             assertThat(server(warm.port()).isWarmingUp()).isFalse();
         }
     }

@@ -6,6 +6,7 @@ import java.net.InetAddress;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -52,6 +53,10 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     /** The last usable response of a service with host names. Guarded by this object. */
     private @Nullable Response lastResponse;
 
+    /** A response with instances, which is not parsed again when a query times out unchanged. */
+    private record Parsed(long index, int bodyHash, HealthAnswer health) {}
+
+    private @Nullable Parsed lastParsed;
     private int agent;
     private long index;
     private int failures;
@@ -152,6 +157,16 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         long reported =
                 answer.index()
                         .orElseThrow(() -> new IOException("the answer lacks X-Consul-Index"));
+        int bodyHash = Arrays.hashCode(answer.body());
+        Parsed last = lastParsed;
+        if (failures == 0
+                && last != null
+                && last.index() == reported
+                && last.bodyHash() == bodyHash) {
+            publish(last.health(), reported);
+            return reported;
+        }
+        lastParsed = null;
         List<JsonNode> entries = HealthAnswer.entries(answer.body());
         HealthAnswer health = HealthAnswer.of(entries, service, resolver.addresses());
         List<JsonNode> unfiltered = List.of();
@@ -173,6 +188,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             resolveAndPublish(new Response(entries, unfiltered, reported));
         } else {
             publish(health.among(HealthAnswer.of(unfiltered, service, Map.of())), reported);
+            lastParsed = health.members().isEmpty() ? null : new Parsed(reported, bodyHash, health);
         }
         return reported;
     }

@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -51,6 +52,9 @@ public final class Engine implements Runnable {
 
     /** How long before their end certificates are reported. */
     private static final Duration EXPIRES_SOON = Duration.ofDays(2);
+
+    /** Covers the rounding of HAProxy's times, and the delay before a slot is freed. */
+    private static final long TIMER_MARGIN_SECONDS = 5;
 
     private static final Pattern VERSION =
             Pattern.compile("proc\\.cfgver: type=sint value=<(\\d+)>");
@@ -93,6 +97,9 @@ public final class Engine implements Runnable {
 
     /** The fingerprint of all servers in the last look. */
     private long serversFingerprint;
+
+    /** Whether the last comparison began a change that the next full pass continues. */
+    private boolean needsPassSoon;
 
     private boolean started;
     private boolean inStep;
@@ -187,6 +194,7 @@ public final class Engine implements Runnable {
         try {
             quiet = reach(dirty, full, problems);
         } catch (IOException | UncheckedIOException e) {
+            schedule.noteActivity();
             problems.add(DurableFiles.explain(e));
             serving &= !schedule.isHaproxyGone();
             schedule.lookAfter(Schedule.SERVERS);
@@ -247,46 +255,12 @@ public final class Engine implements Runnable {
             return false;
         }
         try (session) {
-            if (!full && dirty.isEmpty() && schedule.isIdle() && isUnchanged(session)) {
-                schedule.answered();
-                schedule.probeAfter(Schedule.SERVERS);
-                return true;
-            }
-            loaded = version(session);
+            boolean isUnchanged =
+                    dirty.isEmpty() && schedule.canSkipComparison() && isUnchanged(session);
+            boolean quiet = isUnchanged || reconcileServers(session, dirty, full, problems);
             schedule.answered();
-            boolean isNewWorker = noteWorker(session);
-            if (isNewWorker && loaded == version) {
-                Map<String, List<Slot>> previous = seen;
-                apply(
-                        session,
-                        ServerStates.missedFailures(renderer, previous, look(session)),
-                        problems);
-            }
-            // Between the full passes the servers show what HAProxy itself has found out.
-            boolean all = full || isNewWorker || schedule.areServersDue();
-            Map<String, List<Slot>> actual = all ? look(session) : slotsOf(dirty, session);
-            List<SlotPlan> plans = SlotPlan.all(renderer, desired, actual, session);
-            boolean quiet = plans.stream().allMatch(SlotPlan::isDone);
-            if (all && quiet) {
-                schedule.nothingRefused();
-            }
-            growBackends(plans, actual, problems);
-            apply(session, SlotPlan.changes(WriterHandover.withoutNewWriters(plans)), problems);
-            if (full || isNewWorker) {
-                apply(session, renderer.routes().changes(session, actual.keySet()), problems);
-            }
-            if (all) {
-                actual.putAll(slotsOf(changedServices(plans), session));
-                apply(
-                        session,
-                        UnresponsiveServers.shutdowns(renderer, desired, actual, session),
-                        problems);
-                updateFiles(actual);
-                closeInOldWorkers(actual);
-                schedule.lookAtServersAfter(Schedule.SERVERS);
-            }
             if (full) {
-                handOverWriters(session, plans, problems);
+                updateRoutes(session, problems);
                 inspect(session, problems);
             }
             boolean isReloading =
@@ -294,22 +268,95 @@ public final class Engine implements Runnable {
             if (full || isReloading) {
                 configUpdater.requestStep();
             }
-            schedule.probeAfter(isReloading ? Schedule.RETRY : Schedule.SERVERS);
-            if (!quiet || isReloading || isNewWorker || !dirty.isEmpty()) {
+            if (!quiet || !dirty.isEmpty() || loaded != version || reloader.isPending()) {
                 schedule.noteActivity();
             }
-            if (full && quiet && !isReloading) {
+            Duration probeDelay = isUnchanged ? Schedule.IDLE_INTERVAL : Schedule.SERVERS;
+            schedule.probeAfter(isReloading ? Schedule.RETRY : probeDelay);
+            if (needsPassSoon || !isReady()) {
+                schedule.lookAtAllSoon();
+            } else if (full && quiet && !isReloading) {
                 schedule.lookAtAllLater();
             } else if (full) {
                 schedule.lookAtAllAfter(Schedule.SERVERS);
             }
-            if (plans.stream().anyMatch(SlotPlan::isMakingRoom)
-                    || plans.stream().anyMatch(WriterHandover::isPending)
-                    || !isReady()) {
-                schedule.lookAtAllSoon();
-            }
             return quiet;
         }
+    }
+
+    /** Compares servers with the desired state and changes them. Returns true if none differed. */
+    private boolean reconcileServers(
+            Session session, Set<String> dirty, boolean full, List<String> problems)
+            throws IOException {
+        loaded = version(session);
+        schedule.answered();
+        boolean isNewWorker = noteWorker(session);
+        if (isNewWorker && loaded == version) {
+            Map<String, List<Slot>> previous = seen;
+            apply(
+                    session,
+                    ServerStates.missedFailures(renderer, previous, look(session)),
+                    problems);
+        }
+        // Between the full passes the servers show what HAProxy itself has found out.
+        boolean all = full || isNewWorker || schedule.areServersDue();
+        Map<String, List<Slot>> actual = all ? look(session) : slotsOf(dirty, session);
+        List<SlotPlan> plans = SlotPlan.all(renderer, desired, actual, session);
+        boolean quiet = plans.stream().allMatch(SlotPlan::isDone);
+        if (all && quiet) {
+            schedule.nothingRefused();
+        }
+        growBackends(plans, actual, problems);
+        apply(session, SlotPlan.changes(WriterHandover.withoutNewWriters(plans)), problems);
+        if (isNewWorker && !full) {
+            updateRoutes(session, problems);
+        }
+        if (all) {
+            actual.putAll(slotsOf(changedServices(plans), session));
+            apply(
+                    session,
+                    UnresponsiveServers.shutdowns(renderer, desired, actual, session),
+                    problems);
+            updateFiles(actual);
+            closeInOldWorkers(actual);
+            if (isNewWorker || hasRunningTimers(actual)) {
+                schedule.noteActivity();
+            }
+            schedule.lookAtServersAfter(Schedule.SERVERS);
+        }
+        if (full) {
+            handOverWriters(session, plans, problems);
+            saveInstances.request();
+            schedule.noteComparison();
+        }
+        needsPassSoon =
+                plans.stream()
+                        .anyMatch(plan -> plan.isMakingRoom() || WriterHandover.isPending(plan));
+        return quiet;
+    }
+
+    private void updateRoutes(Session session, List<String> problems) throws IOException {
+        apply(session, renderer.routes().changes(session, seen.keySet()), problems);
+    }
+
+    /** Returns whether the mere passing of time, such as a drain time, will require a change. */
+    private boolean hasRunningTimers(Map<String, List<Slot>> actual) {
+        for (ServiceConfig service : renderer.config().services()) {
+            long longestWait =
+                    service.drain().plus(config.haproxy().timeout().connect()).toSeconds();
+            Predicate<Slot> isWaiting =
+                    slot ->
+                            (slot.isDraining()
+                                            || slot.hasTimedOut()
+                                            || !slot.isInService() && !slot.isUnused())
+                                    && slot.sinceChange() <= longestWait + TIMER_MARGIN_SECONDS;
+            if (desired.view(service).held()
+                    || actual.getOrDefault(service.key(), List.of()).stream()
+                            .anyMatch(isWaiting.or(Slot::isWarmingUp))) {
+                return true;
+            }
+        }
+        return oldWorkers.isDraining();
     }
 
     /** Returns whether the worker and, if they are due, its servers are as in the last look. */
@@ -322,7 +369,7 @@ public final class Engine implements Runnable {
             if (ServerStateParser.fingerprint(reply) != serversFingerprint) {
                 return false;
             }
-            schedule.lookAtServersAfter(Schedule.SERVERS);
+            schedule.lookAtServersAfter(Schedule.IDLE_INTERVAL);
         }
         return true;
     }
@@ -403,6 +450,7 @@ public final class Engine implements Runnable {
     private void awaitStart(List<String> problems) throws IOException {
         loaded = 0;
         workerPid = 0;
+        saveInstances.request();
         if (!seen.isEmpty()) {
             // Another program may be installed when HAProxy starts again.
             adaptTo(HaproxyVersion.ofProgram(config.haproxy().binary()));
@@ -559,7 +607,6 @@ public final class Engine implements Runnable {
         if (saveError != null) {
             problems.add("the last good answers: " + saveError);
         }
-        saveInstances.request();
         if (!problems.isEmpty()) {
             if (status.trouble(problems.getFirst(), serving)) {
                 LOG.warn("{}", String.join("; ", problems));

@@ -94,7 +94,10 @@ final class OldWorkers {
             }
             if (!isDue(renderer, server.endpoint(), entry, slot, now)) {
                 entry.closedUnder = 0;
-            } else if (entry.closedUnder != worker) {
+            } else if (entry.closedUnder == 0
+                    || entry.leftAt != null && entry.closedUnder != worker) {
+                // The worker that was current at the last closing may have been replaced before
+                // it closed its own connections to an instance that has left.
                 due.add(server);
             }
         });
@@ -109,6 +112,12 @@ final class OldWorkers {
         tracked.entrySet()
                 .removeIf(
                         one -> one.getValue().closedUnder != 0 && !slots.containsKey(one.getKey()));
+    }
+
+    /** Returns whether connections will be due when a drain time has passed. */
+    boolean isDraining() {
+        return tracked.values().stream()
+                .anyMatch(one -> one.leftAt != null && one.closedUnder == 0);
     }
 
     private boolean isDue(

@@ -20,7 +20,15 @@ final class Schedule {
     static final Duration RETRY = Duration.ofMillis(100);
 
     private static final Duration LONGEST = Duration.ofSeconds(3);
-    private static final Duration IDLE_DELAY = Duration.ofSeconds(10);
+
+    /**
+     * Between checks for a change while idle. The first failed check of a server ends the idle
+     * state, so the engine is usually back at its normal pace when the server is marked as down.
+     */
+    static final Duration IDLE_INTERVAL = Duration.ofMillis(500);
+
+    private static final Duration IDLE_DELAY = Duration.ofSeconds(3);
+    private static final Duration MAX_COMPARISON_INTERVAL = Duration.ofSeconds(30);
     private static final Duration CERTIFICATES = Duration.ofMinutes(1);
     private static final Duration FIRST_ANSWERS = Duration.ofSeconds(3);
     private static final Duration NEWER_ANSWERS = Duration.ofSeconds(1);
@@ -41,6 +49,7 @@ final class Schedule {
     private long answeredAt;
     private long lookTook;
     private long activeAt;
+    private long comparedAt;
 
     Schedule(LongSupplier nanoTime) {
         this.nanoTime = nanoTime;
@@ -91,7 +100,7 @@ final class Schedule {
         nextFull = after(gentle(pause));
     }
 
-    /** Records that a server, an instance or the configuration has changed. */
+    /** Records that something has changed, or will change when a timer expires. */
     void noteActivity() {
         if (isIdle()) {
             nextFull = after(SERVERS);
@@ -99,11 +108,17 @@ final class Schedule {
         activeAt = nanoTime.getAsLong();
     }
 
-    /**
-     * Returns whether nothing has changed for a while. Between full passes, the engine then only
-     * checks whether that is still true.
-     */
-    boolean isIdle() {
+    /** Records that all servers were compared with the desired state. */
+    void noteComparison() {
+        comparedAt = nanoTime.getAsLong();
+    }
+
+    /** Returns whether it is enough to check that no server has changed since that comparison. */
+    boolean canSkipComparison() {
+        return isIdle() && !isPast(comparedAt + MAX_COMPARISON_INTERVAL.toNanos());
+    }
+
+    private boolean isIdle() {
         return isPast(activeAt + IDLE_DELAY.toNanos());
     }
 

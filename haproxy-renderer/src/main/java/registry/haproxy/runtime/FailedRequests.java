@@ -28,8 +28,40 @@ public final class FailedRequests {
     /** The oldest first, by backend and server. */
     private final Map<String, Map<String, List<Count>>> counts = new HashMap<>();
 
+    /** The sum of all backend counters, and when it last changed. */
+    private long total = -1;
+
+    private long totalChangedAt;
+
     /** Takes new counts, about once a second. */
     public void look(RuntimeApi.Session session, long now) throws IOException {
+        if (hasRecentTraffic(session, now)) {
+            readCounts(session, now);
+            return;
+        }
+        // The rows of the servers are expensive to read, and their counters have not changed.
+        for (Map<String, List<Count>> backend : counts.values()) {
+            for (List<Count> seen : backend.values()) {
+                Count last = seen.getLast();
+                seen.clear();
+                seen.add(new Count(now, last.asked(), last.answered(), last.errors()));
+            }
+        }
+    }
+
+    private boolean hasRecentTraffic(RuntimeApi.Session session, long now) throws IOException {
+        long sum = 0;
+        for (Map<String, String> row : Statistics.rows(session, -1, BACKENDS)) {
+            sum += Statistics.count(row, "stot") + Statistics.errors(row);
+        }
+        if (sum != total) {
+            total = sum;
+            totalChangedAt = now;
+        }
+        return now - totalChangedAt <= WINDOW_NANOS;
+    }
+
+    private void readCounts(RuntimeApi.Session session, long now) throws IOException {
         for (Map<String, String> row : Statistics.rows(session, -1, BACKENDS | SERVERS)) {
             String name = row.getOrDefault("svname", "");
             // Most prepared servers are not in use.

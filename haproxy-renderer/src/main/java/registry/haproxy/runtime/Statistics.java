@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import registry.haproxy.runtime.RuntimeApi.Session;
 
 /** The rows of {@code show stat}. Source: haproxy 2.6 management guide, 9.1 */
@@ -17,9 +18,7 @@ public final class Statistics {
     static final int BACKENDS = 2;
     static final int SERVERS = 4;
     private static final Set<String> COLUMNS =
-            Set.of(
-                    "pxname svname status scur slim stot req_tot econ eresp hrsp_5xx rate check_status"
-                            .split(" "));
+            Set.of("pxname svname status scur slim stot req_tot econ eresp hrsp_5xx".split(" "));
 
     private Statistics() {}
 
@@ -75,20 +74,26 @@ public final class Statistics {
             throws IOException {
         String reply = session.send("show stat %d %d -1".formatted(backendId, types));
         String[] columns = reply.lines().findFirst().orElse("").replaceFirst("^# ", "").split(",");
-        return () -> reply.lines().skip(1).map(line -> row(columns, line)).iterator();
+        int[] wanted =
+                IntStream.range(0, columns.length)
+                        .filter(at -> COLUMNS.contains(columns[at]))
+                        .toArray();
+        return () -> reply.lines().skip(1).map(line -> row(columns, wanted, line)).iterator();
     }
 
-    private static Map<String, String> row(String[] columns, String line) {
+    /** Columns with free text, which may contain commas, come after the wanted ones. */
+    private static Map<String, String> row(String[] columns, int[] wanted, String line) {
         Map<String, String> row = new HashMap<>();
-        int begin = 0;
-        // Columns with free text, which may hold commas, stand behind those that are read.
-        for (int at = 0; at < columns.length && begin <= line.length(); at++) {
-            int comma = line.indexOf(',', begin);
-            int end = comma < 0 ? line.length() : comma;
-            if (COLUMNS.contains(columns[at])) {
-                row.put(columns[at], line.substring(begin, end));
+        int column = 0;
+        int start = 0;
+        for (int at = 0; at <= line.length() && row.size() < wanted.length; at++) {
+            if (at == line.length() || line.charAt(at) == ',') {
+                if (column == wanted[row.size()]) {
+                    row.put(columns[column], line.substring(start, at));
+                }
+                column++;
+                start = at + 1;
             }
-            begin = end + 1;
         }
         return row;
     }

@@ -73,13 +73,16 @@ class ScheduleTest {
         pass(Schedule.FULL);
         assertThat(schedule.isFullDue()).isTrue();
         pass(Duration.ofSeconds(10));
-        assertThat(schedule.isIdle()).isTrue();
+        schedule.noteComparison();
+        assertThat(schedule.canSkipComparison()).isTrue();
         schedule.lookAtAllLater();
         pass(Schedule.FULL);
         assertThat(schedule.isFullDue()).isFalse();
         schedule.noteActivity();
         pass(Schedule.SERVERS);
-        assertThat(schedule.isIdle()).isFalse();
+        assertThat(schedule.canSkipComparison()).isFalse();
         assertThat(schedule.isFullDue()).isTrue();
+        pass(Duration.ofSeconds(30));
+        assertThat(schedule.canSkipComparison()).isFalse();
     }
 }
