@@ -1,10 +1,13 @@
 package registry.haproxy.catalog;
 
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Consumer;
 import registry.api.client.RegistryClient;
 import registry.api.client.UrlQuery;
@@ -18,8 +21,16 @@ import registry.haproxy.config.RendererConfig.ServiceConfig;
 public final class CatalogWatches implements AutoCloseable {
     private final DesiredState desired;
     private final Consumer<String> changed;
-    private final Map<ServiceWatch, Thread> watches = new HashMap<>();
+    private final Map<ServiceConfig, Running> watches = new HashMap<>();
+    private List<?> agentSettings = List.of();
     private volatile List<RegistryClient> clients = List.of();
+
+    private record Running(ServiceWatch watch, Thread thread) {
+        void stop() {
+            thread.interrupt();
+            watch.close();
+        }
+    }
 
     /**
      * @param changed gets the key of each service whose instances have changed
@@ -29,14 +40,29 @@ public final class CatalogWatches implements AutoCloseable {
         this.changed = changed;
     }
 
-    /** Watches exactly the services of {@code config}. */
+    /**
+     * Watches exactly the services of {@code config}. The watches of unchanged services keep
+     * running, because reading thousands of instances again would delay changes.
+     */
     public synchronized void follow(RendererConfig config) {
-        close();
+        List<?> settings =
+                Arrays.asList(
+                        config.agents(), config.token(), config.agentsTls(), config.waitTime());
+        if (!settings.equals(agentSettings)) {
+            close();
+            agentSettings = settings;
+            clients = clients(config);
+        }
+        Set<ServiceConfig> obsolete = new HashSet<>(watches.keySet());
+        config.services().forEach(obsolete::remove);
+        obsolete.forEach(service -> Objects.requireNonNull(watches.remove(service)).stop());
         desired.follow(config.services());
-        clients = clients(config);
         for (ServiceConfig service : config.services()) {
-            var watch = new ServiceWatch(clients, service, config.waitTime(), desired, changed);
-            watches.put(watch, Thread.ofVirtual().name("watch-" + service.key()).start(watch));
+            if (!watches.containsKey(service)) {
+                var watch = new ServiceWatch(clients, service, config.waitTime(), desired, changed);
+                Thread thread = Thread.ofVirtual().name("watch-" + service.key()).start(watch);
+                watches.put(service, new Running(watch, thread));
+            }
         }
     }
 
@@ -87,8 +113,7 @@ public final class CatalogWatches implements AutoCloseable {
 
     @Override
     public synchronized void close() {
-        watches.values().forEach(Thread::interrupt);
-        watches.keySet().forEach(ServiceWatch::close);
+        watches.values().forEach(Running::stop);
         watches.clear();
         clients.forEach(RegistryClient::close);
     }

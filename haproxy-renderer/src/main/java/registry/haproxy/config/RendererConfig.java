@@ -73,7 +73,7 @@ public record RendererConfig(
         return agentsTls == null ? ClientTls.DEFAULT : agentsTls.client();
     }
 
-    record AgentsTls(
+    public record AgentsTls(
             @Nullable Path ca,
             @Nullable Path certificate,
             @Nullable Path key,

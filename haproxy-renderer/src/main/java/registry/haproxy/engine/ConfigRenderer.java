@@ -552,9 +552,12 @@ public final class ConfigRenderer {
     }
 
     private static void line(StringBuilder out, String text) {
-        if (text.chars().anyMatch(c -> c < ' ' || c == 127)) {
-            throw new IllegalStateException(
-                    "control character in a line of the configuration: " + Printable.quoted(text));
+        for (int at = 0; at < text.length(); at++) {
+            if (text.charAt(at) < ' ' || text.charAt(at) == 127) {
+                throw new IllegalStateException(
+                        "control character in a line of the configuration: "
+                                + Printable.quoted(text));
+            }
         }
         out.append("    ").append(text).append('\n');
     }
