@@ -50,7 +50,7 @@ record MemberRecord(
     private static final int MAX_PORT = 65_535;
 
     /**
-     * How far an incarnation may be ahead of the local clock. The limit advances with the clock, so
+     * The maximum distance by which an incarnation may be ahead of the local clock. The limit advances with the clock, so
      * a member can always refute a forged record with a higher incarnation. The margin of about a
      * thousand years exceeds any clock error.
      */

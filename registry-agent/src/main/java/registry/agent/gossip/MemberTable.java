@@ -133,7 +133,7 @@ final class MemberTable {
 
     /**
      * Returns the live member that a record would replace or redefine. A member's own updates and
-     * its restart at the same address displace nobody.
+     * its restart at the same address displace no member.
      */
     synchronized Optional<MemberRecord> displacedBy(MemberRecord update) {
         return Stream.of(key(update.name()), keys.get(update.id()))

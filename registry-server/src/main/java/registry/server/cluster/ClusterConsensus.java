@@ -69,7 +69,7 @@ public final class ClusterConsensus implements Consensus {
     private SortedMap<String, String> published = new TreeMap<>();
     private int heapTenths;
 
-    /** What this server reports on the RPC port. */
+    /** The identity that this server reports on the RPC port. */
     private volatile ServerIdentity identity;
 
     private volatile Map<String, Map<String, String>> reportedFacts = Map.of();

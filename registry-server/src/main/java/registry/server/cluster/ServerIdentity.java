@@ -6,7 +6,7 @@ import java.util.SortedMap;
 import registry.server.raft.Predecessor;
 
 /**
- * What a server reports about itself on the RPC port. Unlike a gossip record, which any member can
+ * The identity that a server reports on the RPC port. Unlike a gossip record, which any member can
  * forge, this comes from a peer that has passed admission as a server.
  *
  * @param address the server's advertised RPC address as {@code ip:port}

@@ -38,7 +38,7 @@ import registry.server.raft.Predecessor;
  * <p>Not thread-safe.
  */
 final class Succession {
-    /** How long the recovered server has to show that it is still a member of this cluster. */
+    /** The time that the recovered server has to show that it is still a member of this cluster. */
     static final Duration CLAIM_TIMEOUT = Duration.ofSeconds(15);
 
     /** The file that keeps a replaced server from starting, relative to the data directory. */

@@ -32,7 +32,7 @@ public record Admission(
         GOSSIP
     }
 
-    /** What an admitted peer may do. Each role includes the permissions of the roles before it. */
+    /** The permissions of a peer. Each role includes the permissions of the roles before it. */
     public enum Role {
         /** The peer is rejected. */
         NONE,
@@ -44,7 +44,7 @@ public record Admission(
         SERVER
     }
 
-    /** How a peer used TLS. */
+    /** A peer's use of TLS. */
     public enum Tls {
         NOT_USED,
         NO_CERTIFICATE,
@@ -55,7 +55,7 @@ public record Admission(
     }
 
     /**
-     * What a peer proved during the handshake.
+     * The credentials that a peer proved during the handshake.
      *
      * @param key whether the peer proved that it has a key of the keyring
      */
