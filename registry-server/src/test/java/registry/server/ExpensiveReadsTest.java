@@ -1,6 +1,5 @@
 package registry.server;
 
-import registry.server.config.AclConfig;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -16,6 +15,7 @@ import registry.api.os.ClientLimit;
 import registry.server.acl.Authorizer;
 import registry.server.acl.Rule;
 import registry.server.acl.Rules;
+import registry.server.config.AclConfig;
 import registry.server.rpc.CurrentToken;
 import registry.server.rpc.ServerRequest;
 

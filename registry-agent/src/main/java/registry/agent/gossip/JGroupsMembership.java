@@ -67,7 +67,9 @@ public final class JGroupsMembership implements Membership {
 
     private static final long JOIN_NANOS = 5_000_000_000L;
 
-    /** The time that the startup waits for a server to acknowledge this node's first announcement. */
+    /**
+     * The time that the startup waits for a server to acknowledge this node's first announcement.
+     */
     private static final long ANNOUNCE_TIMEOUT_MILLIS = 1_000;
 
     private final GossipConfig config;

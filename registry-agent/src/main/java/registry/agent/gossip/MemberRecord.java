@@ -50,9 +50,9 @@ record MemberRecord(
     private static final int MAX_PORT = 65_535;
 
     /**
-     * The maximum distance by which an incarnation may be ahead of the local clock. The limit advances with the clock, so
-     * a member can always refute a forged record with a higher incarnation. The margin of about a
-     * thousand years exceeds any clock error.
+     * The maximum distance by which an incarnation may be ahead of the local clock. The limit
+     * advances with the clock, so a member can always refute a forged record with a higher
+     * incarnation. The margin of about a thousand years exceeds any clock error.
      */
     static final long INCARNATION_MARGIN_MILLIS = Duration.ofDays(365_000).toMillis();
 

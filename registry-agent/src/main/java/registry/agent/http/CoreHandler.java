@@ -1,7 +1,7 @@
 package registry.agent.http;
 
-import java.util.function.Supplier;
 import java.time.Duration;
+import java.util.function.Supplier;
 import org.eclipse.jetty.server.Handler;
 import org.eclipse.jetty.server.Request;
 import org.eclipse.jetty.server.Response;

@@ -1,7 +1,7 @@
 package registry.agent.http;
 
-import java.util.function.Supplier;
 import java.util.Objects;
+import java.util.function.Supplier;
 import registry.agent.http.route.Request;
 import registry.agent.http.route.Route;
 import registry.server.rpc.Answer;

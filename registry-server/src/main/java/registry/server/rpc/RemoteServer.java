@@ -1,6 +1,5 @@
 package registry.server.rpc;
 
-import registry.api.os.ClientLimit;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -18,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.Member;
 import registry.api.os.Bytes;
+import registry.api.os.ClientLimit;
 import registry.server.transport.PeerConnection;
 import registry.server.transport.PeerDialer;
 

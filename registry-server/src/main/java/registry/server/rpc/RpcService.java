@@ -1,12 +1,11 @@
 package registry.server.rpc;
 
-import registry.api.os.FairScheduler;
-import java.util.concurrent.Executor;
 import java.nio.BufferUnderflowException;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
@@ -17,6 +16,7 @@ import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.api.Member;
 import registry.api.os.ClientLimit;
+import registry.api.os.FairScheduler;
 import registry.server.dedup.CurrentWrite;
 import registry.server.encryption.Admission.Role;
 import registry.server.transport.PeerConnection;

@@ -1,7 +1,5 @@
 package registry.server.token;
 
-import registry.server.dedup.CurrentWrite;
-import registry.server.dedup.DedupTable;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
@@ -28,6 +26,8 @@ import registry.server.acl.Rules;
 import registry.server.acl.TokenResolver;
 import registry.server.compat.GoBody;
 import registry.server.config.AclConfig;
+import registry.server.dedup.CurrentWrite;
+import registry.server.dedup.DedupTable;
 import registry.server.raft.Consensus;
 import registry.server.rpc.Answer;
 import registry.server.rpc.Proposer;

@@ -1,6 +1,5 @@
 package registry.server.token;
 
-import registry.server.state.StateView;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -14,6 +13,7 @@ import registry.api.json.Json;
 import registry.server.acl.Authorizer;
 import registry.server.acl.Rules;
 import registry.server.state.Op;
+import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 import registry.server.token.AclObjects.Kind;

@@ -1,6 +1,5 @@
 package registry.server.txn;
 
-import registry.server.rpc.ReadThrottle;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
@@ -22,6 +21,7 @@ import registry.server.rpc.Answer;
 import registry.server.rpc.Consistency;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
+import registry.server.rpc.ReadThrottle;
 import registry.server.rpc.RequestLimits;
 import registry.server.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;

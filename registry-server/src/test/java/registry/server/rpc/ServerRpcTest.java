@@ -1,7 +1,5 @@
 package registry.server.rpc;
 
-import registry.api.os.ClientLimit;
-import java.util.Collections;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -14,6 +12,7 @@ import java.net.URL;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -31,6 +30,7 @@ import registry.api.ApiException;
 import registry.api.KvWrite;
 import registry.api.json.Json;
 import registry.api.net.IpText;
+import registry.api.os.ClientLimit;
 import registry.server.TestServer;
 import registry.server.acl.DefaultPolicy;
 import registry.server.config.AclConfig;
