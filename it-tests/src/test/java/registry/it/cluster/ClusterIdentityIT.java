@@ -143,6 +143,7 @@ final class ClusterIdentityIT {
             client.kill();
             client.agent().reconfigure("retry_join", List.of(server.address(), stray.address()));
             client.spawn();
+            eventually().until(() -> aliveMembers(client).contains("stray"));
             consistently(() -> assertThat(clusterOf(client)).isEqualTo(NO_CLUSTER));
             assertThat(put(client, "/v1/kv/misdirected", "").isOk()).isFalse();
             assertThat(get(stray, "/v1/kv/misdirected").status()).isEqualTo(404);
@@ -301,6 +302,7 @@ final class ClusterIdentityIT {
             cluster.servers().subList(1, 3).forEach(Node::spawn);
             awaitCluster(cluster.node("s2"), "production", "second recovery");
             client.spawn();
+            eventually().until(() -> aliveMembers(client).contains("s2"));
 
             consistently(() -> assertThat(clusterOf(client)).isEqualTo(NO_CLUSTER));
             assertThat(clusterOf(cluster.node("s2")))
