@@ -40,8 +40,9 @@ public interface Consensus extends AutoCloseable {
     /**
      * Proposes a command. The future completes with the result of {@link StateMachine#apply}, on
      * the applier's thread, once a quorum has the command on disk. It fails with an {@link
-     * registry.api.ApiException}: NO_LEADER when this server does not lead, OVERLOADED when its
-     * bounded queue is full, UNKNOWN when the command may or may not have been applied.
+     * registry.api.ApiException}: NO_LEADER unless this server leads and has applied all earlier
+     * terms, OVERLOADED when its bounded queue is full, UNKNOWN when the command may or may not
+     * have been applied.
      */
     CompletableFuture<Object> propose(byte[] command);
 

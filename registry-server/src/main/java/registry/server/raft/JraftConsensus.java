@@ -160,7 +160,9 @@ public final class JraftConsensus implements AutoCloseable {
     }
 
     public CompletableFuture<Object> propose(byte[] command) {
-        if (closed || !node.isLeader(false)) {
+        // A new leader that is still applying earlier terms has validated the command against an
+        // outdated state, and its followers could apply the command long before the leader does.
+        if (closed || machine.leadingTerm() == 0 || !node.isLeader(false)) {
             return CompletableFuture.failedFuture(ApiException.noLeader());
         }
         int bytes = command.length;

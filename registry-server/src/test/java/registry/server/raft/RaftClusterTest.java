@@ -8,11 +8,13 @@ import static org.awaitility.Awaitility.await;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
@@ -86,6 +88,36 @@ class RaftClusterTest {
                                             .leaderId()
                                             .equals(leaders.getFirst().raftId));
                 });
+    }
+
+    @Test
+    void newLeaderRejectsProposalsUntilItHasAppliedTheEarlierTerms() throws Exception {
+        Member oldLeader = leader();
+        List<Member> followers =
+                members.values().stream().filter(member -> member != oldLeader).toList();
+
+        // Holding the monitor of a ledger stalls its state machine.
+        synchronized (followers.getFirst().ledger) {
+            synchronized (followers.getLast().ledger) {
+                write(oldLeader, 0, 1);
+                oldLeader.stop();
+                Member newLeader =
+                        await().atMost(60, SECONDS)
+                                .until(
+                                        () ->
+                                                followers.stream()
+                                                        .filter(member ->
+                                                                member.consensus.isLeader())
+                                                        .findAny(),
+                                        Optional::isPresent)
+                                .orElseThrow();
+
+                assertThat(newLeader.consensus.propose(Ledger.command(1, 0)))
+                        .failsWithin(Duration.ZERO)
+                        .withThrowableThat()
+                        .withMessageContaining("No cluster leader");
+            }
+        }
     }
 
     @Test
