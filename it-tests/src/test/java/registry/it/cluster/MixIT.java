@@ -46,7 +46,7 @@ final class MixIT {
     private record Timing(
             Duration pace, Durations faults, Duration deadline, Duration ageTolerance) {}
 
-    /** Runs the faults that no other test covers, with limits that an overloaded host can meet. */
+    /** Runs a few short faults, with limits that an overloaded host can meet. */
     @Test
     void someFaults() throws Exception {
         List<Trouble> faults =
@@ -54,7 +54,9 @@ final class MixIT {
                         Trouble.ONE_WAY,
                         Trouble.FULL_DISK,
                         Trouble.HUNG_CLIENT_DISK,
-                        Trouble.HUNG_FOLLOWER_DISK);
+                        Trouble.HUNG_FOLLOWER_DISK,
+                        Trouble.HUNG_LEADER_DISK,
+                        Trouble.POWER_CUT_ONE_STAYS_OFF);
         var durations = new Durations(ofSeconds(4), ofSeconds(3));
         var timing = new Timing(ofMillis(200), durations, ofSeconds(60), ofSeconds(10));
         mix(Cluster.of(3), faults, count -> count < faults.size(), timing);
