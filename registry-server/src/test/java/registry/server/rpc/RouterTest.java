@@ -80,7 +80,7 @@ class RouterTest {
         first.failures.add(Kind.UNKNOWN);
         assertThat(router.write(METHOD, "x").body()).isEqualTo(Json.write("second"));
         assertThat(sent).hasSize(2).doesNotContainNull();
-        assertThat(sent.get(0)).isEqualTo(sent.get(1));
+        assertThat(sent.get(1)).isEqualTo(sent.get(0).asRetry());
         router.write(METHOD, "y");
         assertThat(Objects.requireNonNull(sent.get(2)).number())
                 .isGreaterThan(Objects.requireNonNull(sent.get(1)).number());
