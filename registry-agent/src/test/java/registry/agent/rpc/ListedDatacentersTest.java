@@ -142,7 +142,7 @@ class ListedDatacentersTest {
 
     /** A client agent whose only server is {@code site}. */
     private RpcClient clientOf(Site site) {
-        Transport transport = own(new Transport(() -> "", null));
+        Transport transport = own(new Transport(() -> site.datacenter(), null));
         var none = new TreeMap<String, String>();
         Members members =
                 new Members() {

@@ -162,7 +162,7 @@ public final class JraftConsensus implements AutoCloseable {
     public CompletableFuture<Object> propose(byte[] command) {
         // A new leader that is still applying earlier terms has validated the command against an
         // outdated state, and its followers could apply the command long before the leader does.
-        if (closed || machine.leadingTerm() == 0 || !node.isLeader(false)) {
+        if (closed || !hasAppliedEarlierTerms() || !node.isLeader(false)) {
             return CompletableFuture.failedFuture(ApiException.noLeader());
         }
         int bytes = command.length;
@@ -226,8 +226,14 @@ public final class JraftConsensus implements AutoCloseable {
         return read;
     }
 
+    /** The state machine learns of a lost leadership late, so its term must be the current one. */
+    private boolean hasAppliedEarlierTerms() {
+        long term = machine.leadingTerm();
+        return term > 0 && term == disk.hardState().getTerm();
+    }
+
     public boolean isReadyLeader() {
-        return machine.leadingTerm() > 0
+        return hasAppliedEarlierTerms()
                 && node.isLeader(false)
                 && (machine.isSoleVoter() || members.hearsQuorum());
     }
