@@ -68,7 +68,8 @@ final class MixIT {
     void allFaults() throws Exception {
         List<Trouble> faults = selected(Trouble.values());
         var durations = new Durations(ofSeconds(12), ofSeconds(20));
-        var timing = new Timing(ofMillis(20), durations, ofSeconds(15), ofSeconds(3));
+        Duration pace = ofMillis(Long.getLong("registry.paceMillis", 20));
+        var timing = new Timing(pace, durations, ofSeconds(15), ofSeconds(3));
         mix(
                 Cluster.of(3).clocks(),
                 faults,

@@ -7,6 +7,7 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import registry.api.ApiException;
 import registry.api.TxnResult;
@@ -151,12 +152,22 @@ class DedupTest {
 
     @Test
     void fullTableRejectsWritesInsteadOfForgettingActiveClients() {
+        List<ClientAnswers.Done> window =
+                LongStream.rangeClosed(1, DedupTable.WINDOW)
+                        .mapToObj(
+                                number -> new ClientAnswers.Done(number, 0, StoredResult.of(true)))
+                        .toList();
+        int bytes = window.size() * StoredResult.OVERHEAD_BYTES;
+        Tx fill = new Tx(state, state.index() + 1, time);
+        for (int client = 0; client < DedupTable.MAX_LARGE_CLIENTS_BYTES / bytes; client++) {
+            fill.put(DedupTable.CLIENTS, new ClientAnswers("c" + client, 1, time, bytes, window));
+        }
+        state = after(fill);
+
         assertThatThrownBy(
                         () -> {
-                            for (int client = 0; client < 200; client++) {
-                                for (int number = 1; number <= DedupTable.WINDOW; number++) {
-                                    apply(new RequestId("c" + client, number, 1), 0, _ -> true);
-                                }
+                            for (int number = 1; number <= DedupTable.WINDOW; number++) {
+                                apply(new RequestId("another", number, 1), 0, _ -> true);
                             }
                         })
                 .hasMessageContaining("try again later");
