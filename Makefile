@@ -66,13 +66,13 @@ test-programs:
 	@sh dev/test-programs.sh
 
 check: ## format, compile, unit tests
-	@$(if $(T),:,echo "compiling and running the unit tests: five minutes on two cores")
+	@$(if $(T),:,echo "compiling and running the unit tests: about eight minutes on two cores")
 	@$(if $(T),,$(MVN:-T1=-T2) $(ONLY) spotless:check package -DskipTests -Dcyclonedx.skip $(NO_UNIT_TESTS))
 	@$(MVN) $(ONLY) $(if $(T),spotless:check) package $(TEST)
 
 it: test-programs build ## integration tests against target/registry
 	@sh dev/earlier.sh target/earlier
-	@$(if $(T),:,echo "running the integration tests: seven minutes on two cores")
+	@$(if $(T),:,echo "running the integration tests: about ten minutes on two cores")
 	@$(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(IT)
 
 soak: test-programs build ## the long tests
