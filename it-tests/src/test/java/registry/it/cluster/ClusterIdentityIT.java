@@ -279,7 +279,7 @@ final class ClusterIdentityIT {
             name(stagingClient, "staging");
             assertThat(stagingClient.agent().log()).doesNotContainPattern("WARN.*adopt");
             join(staging, server);
-            eventually().untilAsserted(() -> assertReportsTwoClusters(server));
+            eventually().untilAsserted(() -> assertReportsTwoClusters(server, "staging"));
             staging.kill();
             consistently(() -> assertThat(clusterOf(stagingClient)).isEqualTo(NO_CLUSTER));
             assertThat(clusterOf(cluster.node("c1"))).isEqualTo("production");
@@ -497,8 +497,12 @@ final class ClusterIdentityIT {
     }
 
     private static void assertReportsTwoClusters(Node agent) {
+        assertReportsTwoClusters(agent, "stray");
+    }
+
+    private static void assertReportsTwoClusters(Node agent, String otherServer) {
         Launcher.Result status = agent.cli("status");
-        assertThat(status.all()).contains("stray", "registry leave");
+        assertThat(status.all()).contains(otherServer, "registry leave");
         assertThat(status.exit()).as(status.all()).isEqualTo(STATUS_CRITICAL);
     }
 

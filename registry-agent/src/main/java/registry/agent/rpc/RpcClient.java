@@ -355,10 +355,14 @@ public class RpcClient extends Router {
         return new ApiException(noLeader.kind(), noLeader.text() + ": " + silence());
     }
 
+    @Override
+    public Optional<String> clusterProblem() {
+        return Optional.ofNullable(binding).flatMap(ClusterBinding::problem);
+    }
+
     /** Why no server answers. */
     protected String silence() {
-        return Optional.ofNullable(binding)
-                .flatMap(ClusterBinding::problem)
+        return clusterProblem()
                 .or(() -> transport.refusal(known.keySet()))
                 .orElseGet(() -> "no answer from " + String.join(", ", known.keySet()));
     }

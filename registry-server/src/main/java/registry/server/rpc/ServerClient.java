@@ -2,6 +2,7 @@ package registry.server.rpc;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
@@ -39,6 +40,11 @@ public interface ServerClient {
         @Override
         default List<String> datacenters() {
             return serverClient().datacenters();
+        }
+
+        @Override
+        default Optional<String> clusterProblem() {
+            return serverClient().clusterProblem();
         }
 
         @Override
@@ -128,5 +134,10 @@ public interface ServerClient {
     /** The other datacenters that can be asked, the nearest first. */
     default List<String> datacenters() {
         return List.of();
+    }
+
+    /** Returns why this agent does not use the servers that respond, and how to fix that. */
+    default Optional<String> clusterProblem() {
+        return Optional.empty();
     }
 }

@@ -6,6 +6,8 @@ import registry.agent.http.route.Need;
 import registry.agent.http.route.Request;
 import registry.agent.http.route.RouteTable;
 import registry.api.ApiException;
+import registry.api.Judgement;
+import registry.api.Judgement.Finding;
 import registry.api.json.Json;
 import registry.server.rpc.Answer;
 import registry.server.rpc.Consistency;
@@ -32,7 +34,7 @@ record HealthRoutes(ReadHandler reads) {
                         .withToken(request.token())
                         .askedBy(request.clientNetwork());
         ServerClient servers = reads.servers(request);
-        String cause = "";
+
         for (Consistency each : List.of(Consistency.DEFAULT, Consistency.STALE)) {
             try {
                 byte[] json = servers.read(wanted.with(each), PATIENCE).body();
@@ -42,15 +44,25 @@ record HealthRoutes(ReadHandler reads) {
                         && e.kind() != ApiException.Kind.TIMEOUT) {
                     throw e;
                 }
-                cause = e.text();
             }
+        }
+        String problem = servers.clusterProblem().orElse(null);
+        if (problem != null) {
+            Finding finding =
+                    Finding.of(Judgement.State.DOWN, Judgement.Subject.SERVERS, "", problem, null);
+            byte[] json =
+                    Json.write(
+                            new Judgement(
+                                    Judgement.State.DOWN,
+                                    problem,
+                                    false,
+                                    true,
+                                    0,
+                                    List.of(finding)));
+            return Answer.json(request.pretty() ? Json.pretty(json) : json);
         }
         throw new ApiException(
                 ApiException.Kind.NO_LEADER,
-                "No server answers this agent: "
-                        + String.join(", ", servers.peers())
-                        + " ("
-                        + cause
-                        + ")");
+                "No server answers this agent: " + String.join(", ", servers.peers()));
     }
 }
