@@ -1,0 +1,112 @@
+package registry.server.fsm;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.lang.reflect.AnnotatedParameterizedType;
+import java.lang.reflect.AnnotatedType;
+import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.RecordComponent;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import registry.api.json.Json;
+
+/**
+ * Deterministic instances of a record type that together cover its whole encoding.
+ *
+ * <p>A component's value depends on its position in its record and not on its name. Two components
+ * that swap names therefore change the encoding, and an appended component changes no other value.
+ */
+final class SampleValues {
+    /** Selects the constant of every enum in this sample. */
+    private final int variant;
+
+    /** The number of constants of the largest enum that this sample contains. */
+    private int variantCount = 1;
+
+    private SampleValues(int variant) {
+        this.variant = variant;
+    }
+
+    /**
+     * Returns an instance in which every component is null, empty or zero, followed by instances in
+     * which every component is set. Each enum constant occurs in at least one of them.
+     */
+    static List<Object> of(Class<?> type) {
+        List<Object> samples = new ArrayList<>(List.of(new SampleValues(0).record(type, false)));
+        int variantCount = 1;
+        for (int variant = 0; variant < variantCount; variant++) {
+            var generator = new SampleValues(variant);
+            samples.add(generator.record(type, true));
+            variantCount = generator.variantCount;
+        }
+        return samples;
+    }
+
+    private Object record(Class<?> type, boolean populated) {
+        RecordComponent[] components = type.getRecordComponents();
+        if (components == null) {
+            throw new IllegalArgumentException("add a sample value for " + type.getName());
+        }
+        Object[] values = new Object[components.length];
+        for (int i = 0; i < values.length; i++) {
+            values[i] = value(components[i].getAnnotatedType(), populated ? i + 1 : 0);
+        }
+        try {
+            var constructor =
+                    type.getDeclaredConstructor(
+                            Stream.of(components)
+                                    .map(RecordComponent::getType)
+                                    .toArray(Class<?>[]::new));
+            constructor.setAccessible(true);
+            return constructor.newInstance(values);
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalArgumentException("failed to create a sample of " + type.getName(), e);
+        }
+    }
+
+    /** Returns a value that is derived from {@code seed}, or the empty value if the seed is 0. */
+    private @Nullable Object value(AnnotatedType annotated, int seed) {
+        boolean isEmpty = seed == 0;
+        if (isEmpty && annotated.isAnnotationPresent(Nullable.class)) {
+            return null;
+        }
+        Class<?> type =
+                (Class<?>)
+                        (annotated.getType() instanceof ParameterizedType generic
+                                ? generic.getRawType()
+                                : annotated.getType());
+        if (type.isEnum()) {
+            Object[] constants = type.getEnumConstants();
+            variantCount = Math.max(variantCount, constants.length);
+            return constants[variant % constants.length];
+        }
+        if (type == JsonNode.class) {
+            return Json.mapper().valueToTree(isEmpty ? Map.of() : Map.of("key", seed));
+        }
+        return switch (type.getSimpleName()) {
+            case "boolean", "Boolean" -> Boolean.valueOf(!isEmpty);
+            case "int", "Integer" -> Integer.valueOf(seed);
+            case "long", "Long" -> Long.valueOf(seed);
+            case "String" -> isEmpty ? "" : "s" + seed;
+            case "byte[]" -> isEmpty ? new byte[0] : new byte[] {(byte) seed, -1};
+            case "Duration" -> Duration.ofSeconds(seed);
+            case "Instant" -> Instant.ofEpochMilli(seed);
+            case "List" -> isEmpty ? List.of() : List.of(value(argument(annotated, 0), seed));
+            case "Map", "SortedMap" ->
+                    new TreeMap<>(
+                            isEmpty
+                                    ? Map.of()
+                                    : Map.of("key", value(argument(annotated, 1), seed)));
+            default -> record(type, !isEmpty);
+        };
+    }
+
+    private static AnnotatedType argument(AnnotatedType generic, int position) {
+        return ((AnnotatedParameterizedType) generic).getAnnotatedActualTypeArguments()[position];
+    }
+}
