@@ -389,7 +389,7 @@ END
     done
     in_machine s2 'systemctl stop registry'
     end=$((SECONDS + 90))
-    until ask "$firing" | grep -qx RegistryWithoutLeader; do
+    until ask "$firing" | grep -qx RegistryNoLeader; do
         ((SECONDS < end)) || die "no alert for a cluster without a leader"
         sleep 0.5
     done

@@ -274,12 +274,12 @@ start agent "$home/bin/registry" agent -server -bootstrap-expect 1 -node agent-o
 start companion "$home/bin/registry-haproxy" run -exec -config "$dir/haproxy.yaml"
 
 passing() { get "$http" "/v1/health/service/web-frontend?passing&dc=$1" | grep -o '"ID":"web-[1-6]"' | sort -u | wc -l | grep -qx 3; }
-in_step() { "$home/bin/registry-haproxy" status -config "$dir/haproxy.yaml" | grep -q "127.0.0.1:${backends[6]} .* up "; }
+in_sync() { "$home/bin/registry-haproxy" status -config "$dir/haproxy.yaml" | grep -q "127.0.0.1:${backends[6]} .* up "; }
 await "the agent does not list three healthy instances" 300 passing dc1
 await "HAProxy does not answer" 300 get "$frontend" /
 if ((sites == 2)); then
     await "the agent does not list three healthy instances of dc2" 300 passing dc2
-    await "HAProxy does not know the instances of dc2" 300 in_step
+    await "HAProxy does not know the instances of dc2" 300 in_sync
 fi
 
 registry=target/registry/bin/registry

@@ -626,7 +626,7 @@ paths:
           content:
             application/json:
               schema:
-                $ref: '#/components/schemas/Judgement'
+                $ref: '#/components/schemas/HealthSummary'
         '403':
           $ref: '#/components/responses/AclForbidden'
   /v1/health/history:
@@ -2837,9 +2837,9 @@ paths:
           $ref: '#/components/responses/AclForbidden'
         '500':
           $ref: '#/components/responses/Refused'
-  /v1/acl/refused:
+  /v1/acl/denials:
     get:
-      operationId: aclRefused
+      operationId: aclDenials
       tags: [acl]
       summary: What was refused for want of a right, or would be with the default policy deny
       description: |
@@ -2855,7 +2855,7 @@ paths:
                   type: object
                   properties:
                     AccessorID: {type: string}
-                    Right: {type: string}
+                    Permission: {type: string}
                     Name: {type: string}
                     Rule: {type: string, description: Would allow it}
                     Count: {type: integer}
@@ -3878,30 +3878,30 @@ components:
           $ref: '#/components/schemas/HealthCheckDefinition'
         CreateIndex: {type: integer, format: uint64}
         ModifyIndex: {type: integer, format: uint64}
-    Judgement:
+    HealthSummary:
       type: object
       properties:
         State:
-          $ref: '#/components/schemas/JudgedState'
-        Text: {type: string, description: One sentence that says what users of the services notice}
+          $ref: '#/components/schemas/HealthState'
+        Message: {type: string, description: One sentence that says what users of the services notice}
         Leader: {type: boolean, description: 'Whether the servers have a leader that answers; without one this is the last known state'}
         Complete: {type: boolean, description: Whether the token may see all that counts}
         Services: {type: integer, description: How many there are}
-        Findings:
+        Problems:
           type: array
           description: The worst first
           items:
             type: object
             properties:
               State:
-                $ref: '#/components/schemas/JudgedState'
-              Subject: {type: string, enum: [servers, service, haproxy, node]}
+                $ref: '#/components/schemas/HealthState'
+              Kind: {type: string, enum: [servers, service, haproxy, node]}
               Name: {type: string, description: Of the service or node}
-              Text: {type: string}
+              Message: {type: string}
               Since: {type: string, format: date-time, nullable: true}
               Healthy: {type: integer}
               Instances: {type: integer}
-              Folded: {type: boolean, description: Whether the finding about a node names this service already}
+              Suppressed: {type: boolean, description: Whether the finding about a node names this service already}
               Causes:
                 type: array
                 description: The checks that keep most instances out, at most five
@@ -3917,10 +3917,10 @@ components:
                     Output: {type: string, description: Its first line; of maintenance the reason}
                     Changes: {type: integer, description: 'Within the last minute, if the check flaps; else 0'}
                     Instances: {type: array, items: {type: string}}
-                    Advice: {type: string, description: 'What to do, with a command; empty if that is not known'}
-    JudgedState:
+                    Remediation: {type: string, description: 'What to do, with a command; empty if that is not known'}
+    HealthState:
       type: string
-      enum: [down, flapping, weakened, maintenance, unknown, well]
+      enum: [down, flapping, degraded, maintenance, unknown, healthy]
     HealthChange:
       type: object
       properties:

@@ -4,7 +4,7 @@
 groups:
   - name: registry
     rules:
-      - alert: RegistryWithoutLeader
+      - alert: RegistryNoLeader
         expr: max by (job) (consul_server_isLeader) < 1
         for: 1m
         annotations:
@@ -35,7 +35,7 @@ groups:
         annotations:
           summary: "The agent on {{ $labels.instance }} does not answer: its services are critical for all others"
 
-      - alert: RegistryServerBehind
+      - alert: RegistryServerLagging
         expr: scalar(max(consul_raft_last_index)) - consul_raft_applied_index > 10000
         for: 5m
         annotations:
@@ -47,23 +47,23 @@ groups:
         annotations:
           summary: "Writes through {{ $labels.instance }} take {{ $value }} ms: a slow disk or network of the servers"
 
-      - alert: RegistryHeapFull
-        expr: consul_jvm_heap_full_percent > 65
+      - alert: RegistryHeapUsageHigh
+        expr: consul_jvm_heap_used_percent > 65
         for: 5m
         annotations:
           summary: "The agent on {{ $labels.instance }} needs a larger heap: REGISTRY_HEAP in /etc/default/registry"
 
   - name: registry-haproxy
     rules:
-      - alert: HaproxyNotInStep
-        expr: registry_haproxy_in_step == 0
+      - alert: HaproxyOutOfSync
+        expr: registry_haproxy_in_sync == 0
         for: 2m
         annotations:
           summary: "HAProxy on {{ $labels.instance }} does not run what the registry says: registry-haproxy status"
 
       - alert: HaproxyServiceWithoutInstances
         # By default (on_empty: keep) HAProxy goes on with those that the registry knew last.
-        expr: registry_haproxy_service_instances == 0 or registry_haproxy_service_held == 1
+        expr: registry_haproxy_service_instances == 0 or registry_haproxy_service_stale == 1
         for: 1m
         annotations:
           summary: "The registry knows no healthy instance of {{ $labels.service }} for HAProxy on {{ $labels.instance }}"

@@ -9,27 +9,27 @@ import org.jspecify.annotations.Nullable;
 /**
  * How the whole cluster is, and what is wrong with it.
  *
- * @param text one sentence: what users of the services notice
+ * @param message one sentence: what users of the services notice
  * @param leader whether the servers have a leader; without one the rest is the last known state
  * @param complete whether the caller may see all that counts
- * @param findings the worst first; nothing that is well
+ * @param problems the worst first; nothing that is well
  */
 public record Judgement(
         State state,
-        String text,
+        String message,
         boolean leader,
         boolean complete,
         int services,
-        List<Finding> findings) {
+        List<Finding> problems) {
     /** The worst one first. */
     public enum State {
         DOWN,
         FLAPPING,
-        WEAKENED,
+        DEGRADED,
         MAINTENANCE,
         /** Nothing is wrong that the caller may see, but some is hidden. */
         UNKNOWN,
-        WELL;
+        HEALTHY;
 
         @JsonValue
         public String word() {
@@ -53,20 +53,20 @@ public record Judgement(
      * Something that is not well.
      *
      * @param name of the service or node; empty for the servers
-     * @param text a sentence with the name
+     * @param message a sentence with the name
      * @param healthy how many instances of a service are well
-     * @param folded whether the finding about a node names this service already
+     * @param suppressed whether the finding about a node names this service already
      * @param causes those that keep most instances out first, at most {@link #MAX_CAUSES}
      */
     public record Finding(
             State state,
-            Subject subject,
+            Subject kind,
             String name,
-            String text,
+            String message,
             @Nullable Instant since,
             int healthy,
             int instances,
-            boolean folded,
+            boolean suppressed,
             List<Cause> causes) {
         public static final int MAX_CAUSES = 5;
 
@@ -74,13 +74,13 @@ public record Judgement(
         public Finding since(@Nullable Instant other) {
             Instant time = since == null ? other : since;
             return new Finding(
-                    state, subject, name, text, time, healthy, instances, folded, causes);
+                    state, kind, name, message, time, healthy, instances, suppressed, causes);
         }
 
         /** About what has no instances. */
         public static Finding of(
-                State state, Subject subject, String name, String text, @Nullable Instant since) {
-            return new Finding(state, subject, name, text, since, 0, 0, false, List.of());
+                State state, Subject kind, String name, String message, @Nullable Instant since) {
+            return new Finding(state, kind, name, message, since, 0, 0, false, List.of());
         }
     }
 
@@ -90,7 +90,7 @@ public record Judgement(
      * @param output its first line; of maintenance the reason
      * @param changes within the last minute, when there are so many that the check flaps; else 0
      * @param instances IDs of the instances on its node
-     * @param advice what to do, with a command; empty when that is not known
+     * @param remediation what to do, with a command; empty when that is not known
      */
     public record Cause(
             String node,
@@ -101,5 +101,5 @@ public record Judgement(
             String output,
             int changes,
             List<String> instances,
-            String advice) {}
+            String remediation) {}
 }

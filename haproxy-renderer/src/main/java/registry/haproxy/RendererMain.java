@@ -35,7 +35,7 @@ public final class RendererMain {
     private static final Map<String, Action> ACTIONS =
             Map.of(
                     "run", RunCommand::run,
-                    "dry", DryCommand::run,
+                    "dry-run", DryCommand::run,
                     "check", CheckCommand::run,
                     "status", StatusCommand::run);
 

@@ -40,8 +40,8 @@ final class StatusCommand {
         } else if (report.hasNonNull("lastError")) {
             tell("last error: %s at=%s", text(report, "lastError"), text(report, "lastErrorAt"));
         }
-        report.path("leftOut").forEach(one -> tell("not published: %s", one.asText()));
-        report.path("expiring")
+        report.path("unpublishedServices").forEach(one -> tell("not published: %s", one.asText()));
+        report.path("expiringCertificates")
                 .properties()
                 .forEach(end ->
                         tell("certificate: %s expires=%s", end.getKey(), end.getValue().asText()));
@@ -61,7 +61,9 @@ final class StatusCommand {
                 text(row, "down"),
                 text(row, "drained"),
                 text(row, "skipped"),
-                row.path("held").asBoolean() ? " held (the registry lists none of these now)" : "");
+                row.path("stale").asBoolean()
+                        ? " held (the registry lists none of these now)"
+                        : "");
         row.path("servers").forEach(server -> tell("  %s", server.asText()));
         if (row.hasNonNull("error")) {
             tell("  registry: %s", text(row, "error"));
@@ -73,7 +75,7 @@ final class StatusCommand {
             if (!state.equals("down")) {
                 tell(
                         "  %s %s %s %s",
-                        state, text(one, "server"), text(one, "address"), text(one, "why"));
+                        state, text(one, "server"), text(one, "address"), text(one, "reason"));
             }
             right &= state.equals("down") || state.equals("skipped");
         }

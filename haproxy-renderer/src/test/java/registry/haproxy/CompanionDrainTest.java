@@ -109,7 +109,7 @@ final class CompanionDrainTest extends CompanionSite {
         try (var one = new BackendServer("one");
                 var two = new BackendServer("two")) {
             start(web("servers: dynamic"));
-            await().atMost(15, SECONDS).until(() -> status().contains("\"inStep\": true"));
+            await().atMost(15, SECONDS).until(() -> status().contains("\"inSync\": true"));
             registry.put("web", "w1", "127.0.0.1", one.port());
             awaitServing(one.port());
             List<Integer> ports = new ArrayList<>(List.of(one.port(), two.port()));
@@ -221,7 +221,7 @@ final class CompanionDrainTest extends CompanionSite {
                     .ignoreExceptions()
                     .until(() -> server(20002).isDraining() && server(20002).weight() == 50);
             assertThat(serving("web")).containsExactly(20001, 20002);
-            await().atMost(5, SECONDS).until(() -> status().contains("\"inStep\": true"));
+            await().atMost(5, SECONDS).until(() -> status().contains("\"inSync\": true"));
             assertThat(server(20001).isDraining()).isTrue();
         }
     }

@@ -106,18 +106,18 @@ final class CompanionTest extends CompanionSite {
         start(web(""));
         awaitServing(20001);
         await().atMost(10, SECONDS)
-                .until(() -> page("/metrics").contains("\nregistry_haproxy_in_step 1\n"));
+                .until(() -> page("/metrics").contains("\nregistry_haproxy_in_sync 1\n"));
         assertThat(page("/metrics"))
-                .startsWith("200 # HELP registry_haproxy_in_step ")
+                .startsWith("200 # HELP registry_haproxy_in_sync ")
                 .contains(
                         "# TYPE registry_haproxy_reloads_total counter\n",
                         "\nregistry_haproxy_service_instances{service=\"web\"} 1\n",
                         "\nregistry_haproxy_service_skipped{service=\"web\"} 1\n",
-                        "\nregistry_haproxy_service_failing{service=\"web\"} 0\n");
+                        "\nregistry_haproxy_service_query_failed{service=\"web\"} 0\n");
         assertThat(page("/health")).startsWith("404");
         registry.stop();
         await().atMost(10, SECONDS)
-                .until(() -> page("/metrics").contains("service_failing{service=\"web\"} 1"));
+                .until(() -> page("/metrics").contains("service_query_failed{service=\"web\"} 1"));
         renderer.replace(config(web("backend: [\"unheard-of keyword\"]")));
         await().atMost(10, SECONDS).until(() -> status().contains("unknown keyword"));
         // A page that lets a name of its own point here.

@@ -190,7 +190,7 @@ final class HealthCheckTest extends CompanionSite {
     void filesFollowTheRegistryWhileANewConfigurationIsRejected() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(web(""));
-        await().atMost(15, SECONDS).until(() -> status().contains("\"inStep\": true"));
+        await().atMost(15, SECONDS).until(() -> status().contains("\"inSync\": true"));
         renderer.replace(config(web("backend: [unknown-keyword]")));
         await().atMost(15, SECONDS).until(() -> status().contains("unknown keyword"));
         registry.put("web", "w1", "127.0.0.1", 20002);

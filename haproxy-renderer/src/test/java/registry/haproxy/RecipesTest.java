@@ -108,7 +108,7 @@ final class RecipesTest {
     }
 
     private static void assertAllInstancesUp(Renderer renderer, RendererConfig config) {
-        assertThat(renderer.report().path("inStep").asBoolean())
+        assertThat(renderer.report().path("inSync").asBoolean())
                 .as("%s", renderer.report())
                 .isTrue();
         assertThat(renderer.report().path("services"))

@@ -23,7 +23,7 @@ final class RemovedServiceTest extends CompanionSite {
             registry.put("blue", "b", "127.0.0.1", blue.port());
             registry.put("green", "g", "127.0.0.1", green.port());
             start(configWith(keepAlive, service.formatted("blue")));
-            await().atMost(15, SECONDS).until(() -> status().contains("\"inStep\": true"));
+            await().atMost(15, SECONDS).until(() -> status().contains("\"inSync\": true"));
             try (Socket idle = connect();
                     Socket late = connect()) {
                 assertThat(request(late, "/", "")).endsWith("blue");

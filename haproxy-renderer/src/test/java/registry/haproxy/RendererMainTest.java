@@ -52,7 +52,7 @@ class RendererMainTest {
     void exitCodesTellWhatKindOfTroubleItIs() throws IOException {
         assertThat(execute("check")).isZero();
         assertThat(RendererMain.execute("check", "-schema")).isZero();
-        assertThat(execute("dry")).isZero();
+        assertThat(execute("dry-run")).isZero();
         assertThat(execute("status")).isEqualTo(1);
         assertThat(execute("nonsense")).isEqualTo(2);
         assertThat(RendererMain.execute()).isEqualTo(2);
@@ -65,7 +65,7 @@ class RendererMainTest {
     }
 
     @Test
-    void aHaproxyThatIsNotOursYetIsBroughtInStep() throws Exception {
+    void aHaproxyThatIsNotOursYetIsBroughtInSync() throws Exception {
         String before =
                 """
                 global

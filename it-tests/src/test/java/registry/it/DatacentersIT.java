@@ -98,7 +98,7 @@ final class DatacentersIT {
         assertThat(get(here, "/v1/health/service/web")).isEqualTo("[]");
         assertThat(Dns.addresses(FIRST[1], "web.service.dc2.consul")).containsExactly("10.0.0.1 0");
         assertThat(here.cli("catalog", "nodes", "-datacenter=dc2").out()).contains("dc2-s1");
-        assertThat(here.cli("status", "-datacenter=dc2").out()).contains("All is well");
+        assertThat(here.cli("status", "-datacenter=dc2").out()).contains("Cluster is healthy");
         // It would be the own members.
         assertThat(here.cli("members", "-datacenter=dc2").exit()).isEqualTo(1);
         assertThat(here.cli("members", "-wan").out())

@@ -83,7 +83,7 @@ final class NightIT {
     @BeforeEach
     void allIsWell() throws IOException {
         browser.open(here.client().agent() + "/ui/");
-        browser.awaitText("h1", "All is well");
+        browser.awaitText("h1", "Cluster is healthy");
     }
 
     @AfterAll
@@ -169,12 +169,12 @@ final class NightIT {
     @Test
     void aBackendAnswersWithAnErrorOrHangs() throws Exception {
         trouble = "remaining connection slots are reserved";
-        notice("shop is weakened", WARNING, "1 of 2 instances healthy", trouble);
+        notice("shop is degraded", WARNING, "1 of 2 instances healthy", trouble);
         trouble = "";
-        browser.awaitText("h1", "All is well");
+        browser.awaitText("h1", "Cluster is healthy");
         browser.awaitText(".change", "recovered after");
         stuck = new CountDownLatch(1);
-        notice("shop is weakened", WARNING, "deadline exceeded");
+        notice("shop is degraded", WARNING, "deadline exceeded");
         stuck.countDown();
         stuck = null;
     }
@@ -199,7 +199,7 @@ final class NightIT {
     @Test
     void aCheckWarnsOrFlaps() throws Exception {
         put(here, "/v1/agent/check/warn/disk?note=97+%25+full", "");
-        notice("search is weakened", WARNING, "97 % full");
+        notice("search is degraded", WARNING, "97 % full");
         put(here, "/v1/agent/check/pass/disk", "");
         service(
                 here,
@@ -235,9 +235,9 @@ final class NightIT {
                 "{\"node\": \"lb\", \"reportedAt\": \"%s\", \"services\": []}"
                         .formatted(Instant.now().minusSeconds(120));
         put(here, "/v1/kv/registry-haproxy/lb/x?acquire=" + session, report);
-        browser.awaitText("h1", "All is well");
+        browser.awaitText("h1", "Cluster is healthy");
         assertThat(here.cli("session", "list").out()).contains(session, "registry-haproxy/lb/x");
-        assertThat(here.cli("session", "end", session).exit()).isZero();
+        assertThat(here.cli("session", "destroy", session).exit()).isZero();
         notice("HAProxy on lb no longer reports", WARNING);
         assertThat(here.cli("kv", "delete", "registry-haproxy/lb/x").exit()).isZero();
     }
@@ -271,7 +271,7 @@ final class NightIT {
         browser.open(here.client().agent() + "/ui/#/services");
         browser.awaitText("td.main", "search");
         browser.awaitText("[role=alert]", "The servers have no leader");
-        assertThat(here.cli("why", "search").all()).contains("no leader", "search is well");
+        assertThat(here.cli("why", "search").all()).contains("no leader", "search is healthy");
         await().atMost(PATIENCE)
                 .until(() ->
                         cluster.node("s3").agent().log().contains("The servers have no leader"));

@@ -93,7 +93,7 @@ final class UiIT {
                 """
                         .formatted(address));
         open("#/");
-        browser.awaitText("h1", "All is well");
+        browser.awaitText("h1", "Cluster is healthy");
         isFull.set(true);
         browser.awaitText("h1", "shop is down");
         browser.awaitText(".problem", "disk is full");
@@ -112,7 +112,7 @@ final class UiIT {
         put("/v1/agent/service/deregister/shop-1", "");
         backend.stop(0);
         browser.press("g", "h");
-        browser.awaitText("h1", "All is well");
+        browser.awaitText("h1", "Cluster is healthy");
     }
 
     /** Of a key whose path browsers and agents would shorten. */
@@ -120,7 +120,7 @@ final class UiIT {
     void twoWritersOfAKeyDoNotOverwriteEachOther() throws Exception {
         putKey("config/..//limit", "100");
         open("#/");
-        browser.awaitText("h1", "All is well");
+        browser.awaitText("h1", "Cluster is healthy");
         browser.press("g", "k");
         for (String part : List.of("config/", "../", "/", "limit")) {
             browser.awaitTrue(
@@ -263,7 +263,7 @@ final class UiIT {
         put(
                 "/v1/kv/registry-haproxy/bad/types",
                 """
-                {"node": {}, "reportedAt": "x", "services": [null, {"service": "steady", "failedPercent": "1", "differences": 7}], "expiring": [1]}
+                {"node": {}, "reportedAt": "x", "services": [null, {"service": "steady", "failedPercent": "1", "differences": 7}], "expiringCertificates": [1]}
                 """);
         String session =
                 send("PUT", "/v1/session/create", "")
@@ -272,7 +272,7 @@ final class UiIT {
         put(
                 "/v1/kv/registry-haproxy/lb1/x?acquire=" + session,
                 """
-                {"node": "lb1", "inStep": true, "statsPage": "http://lb1/stats", "services": [{"service": "steady", "instances": 1, "up": 1}]}
+                {"node": "lb1", "inSync": true, "statsPage": "http://lb1/stats", "services": [{"service": "steady", "instances": 1, "up": 1}]}
                 """);
         open("#/haproxy");
         browser.awaitText("h2", "lb1");

@@ -288,7 +288,7 @@ final class YearIT {
                     }
                     assertThat(recordsAt(any(cluster.nodes()))).isEqualTo(ports.size());
                     assertThat(ask(any(cluster.nodes()), "GET", "/v1/health/summary", "").text())
-                            .contains("\"Text\":\"All is well\"");
+                            .contains("\"Message\":\"Cluster is healthy\"");
                     assertThat(cluster.clients())
                             .allMatch(client -> load.hasSeen(client.name(), since));
                 });

@@ -285,8 +285,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         return closer.own(
                 new SnapshotSchedule(
                         new SnapshotStore(
-                                snapshotAgent,
-                                data.directory.path().resolve("snapshots-to-hand-over")),
+                                snapshotAgent, data.directory.path().resolve("snapshot-staging")),
                         out -> asAgent.read(SnapshotEndpoint.save(false)).writeTo(out),
                         snapshotAgent.interval(),
                         new FirstServer(cluster.membership, config.node().name()),

@@ -119,7 +119,7 @@ final class AgentStats {
                 processors,
                 "max_procs",
                 processors,
-                "heap_full_percent",
+                "heap_used_percent",
                 HeapUse.ofProcess().percent(),
                 "goroutines",
                 Thread.activeCount(),

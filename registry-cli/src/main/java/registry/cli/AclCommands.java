@@ -57,7 +57,7 @@ final class AclCommands {
                     """
                     Keep the SecretID: it may do everything, and is not shown again. Next:
                       export CONSUL_HTTP_TOKEN=SECRETID
-                      registry acl refused      # who was refused what, or would be
+                      registry acl denials      # who was refused what, or would be
                       registry acl token create -description "the app" -service-identity web\
                     """);
         }
@@ -75,10 +75,10 @@ final class AclCommands {
         terminal.say("ACL token \"%s\" set successfully".formatted(type));
     }
 
-    static void refused(Flags flags, Terminal terminal, AgentConnection agent) {
+    static void denials(Flags flags, Terminal terminal, AgentConnection agent) {
         agent.show(
                 "Failed to retrieve the refusals",
-                "/v1/acl/refused",
+                "/v1/acl/denials",
                 all -> {
                     if (all.isEmpty()) {
                         terminal.complain("Nobody has lacked a right since the agent started.");

@@ -311,7 +311,7 @@ final class AgentConnection implements AutoCloseable {
             return "\nYour token may not do this" + hint();
         }
         return refusal.text().contains("No cluster leader")
-                ? ("\n" + summary().path("Text").asText()).stripTrailing()
+                ? ("\n" + summary().path("Message").asText()).stripTrailing()
                 : "";
     }
 

@@ -32,9 +32,9 @@ record Diagnosis(
     List<String> lines() {
         var lines = new ArrayList<String>();
         JsonNode finding = Json.mapper().missingNode();
-        for (JsonNode each : judgement.path("Findings")) {
+        for (JsonNode each : judgement.path("Problems")) {
             boolean own =
-                    each.path("Subject").asText().equals("service")
+                    each.path("Kind").asText().equals("service")
                             && each.path("Name").asText().equalsIgnoreCase(service);
             finding = own ? each : finding;
             if (own || isOfHaproxy(each)) {
@@ -71,8 +71,8 @@ record Diagnosis(
 
     /** Whether a finding is about an HAProxy that has the service, and not about other services. */
     private boolean isOfHaproxy(JsonNode finding) {
-        String text = finding.path("Text").asText();
-        return finding.path("Subject").asText().equals("haproxy")
+        String text = finding.path("Message").asText();
+        return finding.path("Kind").asText().equals("haproxy")
                 && (text.contains(service) || !text.matches(".* (instance of|catalogue:) .*"));
     }
 

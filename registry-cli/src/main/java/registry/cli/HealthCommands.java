@@ -46,8 +46,8 @@ final class HealthCommands {
         }
         int code =
                 switch (judgement.path("State").asText()) {
-                    case "well" -> 0;
-                    case "weakened", "maintenance", "flapping" -> WARNING;
+                    case "healthy" -> 0;
+                    case "degraded", "maintenance", "flapping" -> WARNING;
                     case "down" -> CRITICAL;
                     default -> UNKNOWN;
                 };
@@ -66,7 +66,8 @@ final class HealthCommands {
         JsonNode judgement =
                 agent.getJson(WHY_FAILED, SUMMARY, new UrlQuery().add("service", service));
         if (!judgement.path("Leader").asBoolean()) {
-            terminal.complain(judgement.path("Text").asText() + "\nThis is the last known state:");
+            terminal.complain(
+                    judgement.path("Message").asText() + "\nThis is the last known state:");
         }
         JsonNode all = optional(agent, HISTORY, new UrlQuery().add("limit", "1000"));
         JsonNode changes =

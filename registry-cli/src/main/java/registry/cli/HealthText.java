@@ -23,16 +23,16 @@ record HealthText(ZonedDateTime now) {
     /** The sentence on top, then each finding with its causes, the worst first. */
     List<String> lines(JsonNode judgement) {
         var lines = new ArrayList<String>();
-        String top = judgement.path("Text").asText();
+        String top = judgement.path("Message").asText();
         lines.add(top);
         if (!judgement.path("Leader").asBoolean()) {
             lines.add("What follows is the last known state.");
         }
-        for (JsonNode finding : judgement.path("Findings")) {
-            if (finding.path("Folded").asBoolean()) {
+        for (JsonNode finding : judgement.path("Problems")) {
+            if (finding.path("Suppressed").asBoolean()) {
                 continue;
             }
-            if (finding.path("Text").asText().equals(top)) {
+            if (finding.path("Message").asText().equals(top)) {
                 lines.removeFirst();
                 lines.addAll(0, of(finding));
             } else {
@@ -47,9 +47,10 @@ record HealthText(ZonedDateTime now) {
     List<String> of(JsonNode finding) {
         var lines = new ArrayList<String>();
         lines.add(
-                finding.path("Text").asText() + when(" (since %s, %s ago)", finding.path("Since")));
+                finding.path("Message").asText()
+                        + when(" (since %s, %s ago)", finding.path("Since")));
         finding.path("Causes").forEach(cause -> lines.add("  " + sentence(cause)));
-        String advice = finding.path("Causes").path(0).path("Advice").asText("");
+        String advice = finding.path("Causes").path(0).path("Remediation").asText("");
         if (!advice.isEmpty()) {
             lines.add("  " + advice);
         }
@@ -112,13 +113,13 @@ record HealthText(ZonedDateTime now) {
     static String haproxy(JsonNode report, JsonNode row) {
         var parts = new ArrayList<String>();
         String followed =
-                report.path("inStep").asBoolean() ? "has followed" : "has not followed yet";
+                report.path("inSync").asBoolean() ? "has followed" : "has not followed yet";
         String counts =
                 Stream.of("up", "down", "drained")
                         .map(state -> row.path(state).asInt() + " " + state)
                         .collect(Collectors.joining(", "));
         parts.add("HAProxy on " + report.path("node").asText() + " " + followed + ": " + counts);
-        if (row.path("held").asBoolean()) {
+        if (row.path("stale").asBoolean()) {
             parts.add("it keeps the last instances that were known");
         }
         if (row.path("failedPercent").asInt() > 0) {
@@ -133,7 +134,7 @@ record HealthText(ZonedDateTime now) {
                         default -> "HAProxy leaves out %s%s";
                     };
             String address = behind(" ", one.path("address").asText());
-            String why = behind(": ", one.path("why").asText());
+            String why = behind(": ", one.path("reason").asText());
             parts.add(said.formatted(one.path("server").asText(), address) + why);
         }
         return String.join("; ", parts);

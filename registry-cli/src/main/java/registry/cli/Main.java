@@ -63,7 +63,7 @@ public final class Main {
         }
         ACTIONS.put("acl bootstrap", AclCommands::bootstrap);
         ACTIONS.put("acl check", AclCommands::check);
-        ACTIONS.put("acl refused", AclCommands::refused);
+        ACTIONS.put("acl denials", AclCommands::denials);
         ACTIONS.put("acl replication", AclCommands::replication);
         ACTIONS.put("acl set-agent-token", AclCommands::setAgentToken);
         ACTIONS.put("acl token clone", AclCommands::cloneToken);
@@ -108,7 +108,7 @@ public final class Main {
         ACTIONS.put("reload", NodeCommands::reload);
         ACTIONS.put("services deregister", ServicesCommands::deregister);
         ACTIONS.put("services register", ServicesCommands::register);
-        ACTIONS.put("session end", SessionCommands::end);
+        ACTIONS.put("session destroy", SessionCommands::destroy);
         ACTIONS.put("session list", SessionCommands::list);
         ACTIONS.put("snapshot decode", SnapshotCommands::decode);
         ACTIONS.put("snapshot inspect", SnapshotCommands::inspect);

@@ -37,13 +37,13 @@ final class SessionCommands {
                 });
     }
 
-    static void end(Flags flags, Terminal terminal, AgentConnection agent) {
+    static void destroy(Flags flags, Terminal terminal, AgentConnection agent) {
         String id = flags.argument();
         if (id.isEmpty()) {
             throw Failure.misuse("The ID of a session must be specified.");
         }
         String path = UrlQuery.path("/v1/session/destroy/", id);
-        agent.call("Error ending the session", "PUT", path, new UrlQuery());
-        terminal.say("Session ended: " + id);
+        agent.call("Error destroying the session", "PUT", path, new UrlQuery());
+        terminal.say("Session destroyed: " + id);
     }
 }

@@ -172,13 +172,13 @@ class AclCommandsTest {
     @Test
     void refusalsAreListedWithTheRuleThatIsMissing() {
         line.on(
-                "GET /v1/acl/refused",
+                "GET /v1/acl/denials",
                 200,
                 """
-                [{"AccessorID":"00000000-0000-0000-0000-000000000002","Right":"key:write","Name":"x",
+                [{"AccessorID":"00000000-0000-0000-0000-000000000002","Permission":"key:write","Name":"x",
                 "Rule":"key \\"x\\" { policy = \\"write\\" }","Count":214,"SecondsAgo":7}]
                 """);
-        assertThat(line.run("acl", "refused").out())
+        assertThat(line.run("acl", "denials").out())
                 .isEqualTo(
                         """
                         Count  Last    AccessorID  Rule

@@ -24,7 +24,7 @@ class DiagnosisTest {
     private static String cause(
             int changes, String node, String id, String status, String output, int... ids) {
         return """
-        {"Node":"%s","CheckID":"%s","Status":"%s","Since":"%s","Output":"%s","Changes":%d,"Advice":"run it again","Instances":[%s]}\
+        {"Node":"%s","CheckID":"%s","Status":"%s","Since":"%s","Output":"%s","Changes":%d,"Remediation":"run it again","Instances":[%s]}\
         """
                 .formatted(
                         node,
@@ -42,14 +42,14 @@ class DiagnosisTest {
     private static JsonNode web(int healthy, int instances, String... causes) {
         return judgement(
                 """
-                {"Subject":"service","Name":"web","Text":"web: %d of %d healthy","Since":"%s","Causes":[%s]}\
+                {"Kind":"service","Name":"web","Message":"web: %d of %d healthy","Since":"%s","Causes":[%s]}\
                 """
                         .formatted(healthy, instances, SINCE, String.join(",", causes)));
     }
 
     private static JsonNode judgement(String findings) {
         return Json.tree(
-                ("{\"Leader\":true,\"Complete\":true,\"Findings\":[" + findings + "]}")
+                ("{\"Leader\":true,\"Complete\":true,\"Problems\":[" + findings + "]}")
                         .getBytes(UTF_8));
     }
 
@@ -79,7 +79,7 @@ class DiagnosisTest {
 
     private static String haproxy(String differences) {
         return """
-        {"node":"lb1","inStep":true,"problem":null,"services":[{"service":"web","up":2,"down":0,"drained":0,
+        {"node":"lb1","inSync":true,"problem":null,"services":[{"service":"web","up":2,"down":0,"drained":0,
          "differences":[%s]}]}\
         """
                 .formatted(differences);
@@ -146,16 +146,16 @@ class DiagnosisTest {
 
     @Test
     void whatOnlyHaproxySees() {
-        String web = "{\"Subject\":\"service\",\"Name\":\"web\",\"Text\":\"web is well\"}";
+        String web = "{\"Kind\":\"service\",\"Name\":\"web\",\"Message\":\"web is healthy\"}";
         String other =
-                "{\"Subject\":\"haproxy\",\"Text\":\"HAProxy on lb1 has no instance of db\"},";
-        assertThat(why(judgement(other + web), list())).containsExactly("web is well");
+                "{\"Kind\":\"haproxy\",\"Message\":\"HAProxy on lb1 has no instance of db\"},";
+        assertThat(why(judgement(other + web), list())).containsExactly("web is healthy");
         String down =
                 """
-                {"server":"n2/web-2","address":"10.0.0.2:80","state":"down","why":"can't connect"}\
+                {"server":"n2/web-2","address":"10.0.0.2:80","state":"down","reason":"can't connect"}\
                 """;
         assertThat(why(judgement(other.replace(" db", " web") + web), list(), haproxy(down)))
-                .startsWith("HAProxy on lb1 has no instance of web", "web is well")
+                .startsWith("HAProxy on lb1 has no instance of web", "web is healthy")
                 .last()
                 .asString()
                 .endsWith("HAProxy finds n2/web-2 10.0.0.2:80 down: can't connect");

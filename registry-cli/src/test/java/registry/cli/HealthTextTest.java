@@ -20,18 +20,18 @@ class HealthTextTest {
         assertThat(
                         lines(
                                 """
-                                {"Text":"no leader: start s1","Leader":false,"Findings":[
-                                 {"Text":"no leader: start s1","Since":"2026-12-22T02:59:00Z"},
-                                 {"Text":"web is weakened: 1 of 2 instances healthy","Since":null,"Causes":[
+                                {"Message":"no leader: start s1","Leader":false,"Problems":[
+                                 {"Message":"no leader: start s1","Since":"2026-12-22T02:59:00Z"},
+                                 {"Message":"web is degraded: 1 of 2 instances healthy","Since":null,"Causes":[
                                   {"Node":"n2","CheckID":"http","Status":"critical","Output":"re\\u001bfused","Instances":["web-2"]}]},
-                                 {"Text":"api is weakened: 1 of 2 instances healthy","Folded":true}]}
+                                 {"Message":"api is degraded: 1 of 2 instances healthy","Suppressed":true}]}
                                 """))
                 .isEqualTo(
                         """
                         no leader: start s1 (since 02:59:00, 1m ago)
                         What follows is the last known state.
 
-                        web is weakened: 1 of 2 instances healthy
+                        web is degraded: 1 of 2 instances healthy
                           web-2 on n2 is critical: check http: re?fused\
                         """);
     }

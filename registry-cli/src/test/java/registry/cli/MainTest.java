@@ -327,18 +327,18 @@ class MainTest {
         line.on("GET /v1/kv/x", 403, "ACL not found");
         assertThat(line.run("kv", "get", "x").err()).contains("No token has this secret");
         line.on("GET /v1/catalog/datacenters", 500, "No cluster leader")
-                .on("GET /v1/health/summary", 200, "{\"Leader\":false,\"Text\":\"start s1\"}");
+                .on("GET /v1/health/summary", 200, "{\"Leader\":false,\"Message\":\"start s1\"}");
         assertThat(line.run("catalog", "datacenters").err()).endsWith("\nstart s1\n");
     }
 
     @ParameterizedTest
-    @CsvSource({"well,0", "weakened,1", "maintenance,1", "flapping,1", "down,2", "unknown,3"})
+    @CsvSource({"healthy,0", "degraded,1", "maintenance,1", "flapping,1", "down,2", "unknown,3"})
     void statusEndsAsMonitoringWantsIt(String state, int code) {
         line.on(
                 "GET /v1/health/summary",
                 200,
                 """
-                {"State": "%s", "Text": "it is so", "Leader": true, "Findings": []}
+                {"State": "%s", "Message": "it is so", "Leader": true, "Problems": []}
                 """
                         .formatted(state));
         check(line.run("status"), code, "it is so\n", "");

@@ -119,7 +119,7 @@ class PermissionsTest {
             all.add(reads("GET /v1/" + mesh, "web", "", List.of()));
         }
         all.add(reads("GET /v1/health/history", "", "web", both));
-        all.add(reads(ServerRequest.HEALTH_SUMMARY, "", "web is well", both, "service=web"));
+        all.add(reads(ServerRequest.HEALTH_SUMMARY, "", "web is healthy", both, "service=web"));
         all.add(reads("GET /v1/internal/ui/nodes", "", "node1", List.of(N)));
         all.add(reads("GET /v1/internal/ui/node/", "node1", "web-check", both));
         all.add(reads("GET /v1/internal/ui/services", "", "web", both));

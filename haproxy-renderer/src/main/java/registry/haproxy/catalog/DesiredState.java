@@ -40,16 +40,16 @@ public final class DesiredState {
     /**
      * The outside view of one service.
      *
-     * @param answeredAt null while no agent has answered since the start
+     * @param lastResponseAt null while no agent has answered since the start
      * @param error why the last question failed; null when it did not
-     * @param held whether members are served that the registry no longer lists
+     * @param stale whether members are served that the registry no longer lists
      */
     public record View(
             List<DesiredServer> members,
             List<SkippedInstance> skipped,
-            @Nullable Instant answeredAt,
+            @Nullable Instant lastResponseAt,
             @Nullable String error,
-            boolean held) {}
+            boolean stale) {}
 
     /** As the companion with this input has it, or had it last. */
     public static DesiredState of(RendererConfig config) {

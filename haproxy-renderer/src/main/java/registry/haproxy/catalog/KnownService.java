@@ -57,7 +57,7 @@ final class KnownService {
     private @Nullable Instant emptySince;
     private @Nullable Instant goneSince;
     private long index;
-    private @Nullable Instant answeredAt;
+    private @Nullable Instant lastResponseAt;
     private @Nullable String error;
 
     private record Left(DesiredServer member, Instant at) {}
@@ -69,7 +69,7 @@ final class KnownService {
 
     /** Returns whether it is the first answer. */
     boolean answered(HealthAnswer answer, long newIndex, Instant now) {
-        boolean isFirst = answeredAt == null;
+        boolean isFirst = lastResponseAt == null;
         if (emptySince == null) {
             lastGood.forEach(member -> recent.put(member.endpoint(), new Left(member, now)));
         } else if (isGone(now)) {
@@ -79,7 +79,7 @@ final class KnownService {
                 .removeIf(left ->
                         left.at().plus(TOGETHER).isBefore(now)
                                 && !answer.failing().contains(left.member().endpoint()));
-        answeredAt = now;
+        lastResponseAt = now;
         error = null;
         skipped = answer.skipped();
         critical = answer.critical();
@@ -144,11 +144,11 @@ final class KnownService {
     }
 
     boolean isKnown() {
-        return answeredAt != null || restored;
+        return lastResponseAt != null || restored;
     }
 
     boolean isAsked() {
-        return answeredAt != null || error != null;
+        return lastResponseAt != null || error != null;
     }
 
     /** All that were listed last, drained or not. */
@@ -198,12 +198,12 @@ final class KnownService {
     }
 
     DesiredState.View view(List<DesiredServer> members) {
-        boolean held = !members.isEmpty() && (emptySince != null || answeredAt == null);
+        boolean stale = !members.isEmpty() && (emptySince != null || lastResponseAt == null);
         String why =
-                error == null && held && index == LOST
+                error == null && stale && index == LOST
                         ? "its index went back, and it lists no instance any more"
                         : error;
-        return new DesiredState.View(members, skipped, answeredAt, why, held);
+        return new DesiredState.View(members, skipped, lastResponseAt, why, stale);
     }
 
     /** As {@link #restored} reads it. */

@@ -19,7 +19,7 @@ import registry.api.json.Json;
 /**
  * The keys of the input, with the form and the default of each: {@code
  * registry-haproxy.schema.json}, which editors use too. Beside the words of JSON Schema that occur
- * there, {@code title} says what a message expects, {@code shortest} bounds a duration, and the
+ * there, {@code title} says what a message expects, {@code minDuration} bounds a duration, and the
  * format {@code path} is counted from the input file.
  */
 public final class InputSchema {
@@ -146,15 +146,15 @@ public final class InputSchema {
             default ->
                     value.isTextual()
                             && value.textValue().matches(rules.get("pattern").textValue())
-                            && (!rules.has("shortest")
-                                    || isInRange(value.textValue(), rules.get("shortest")));
+                            && (!rules.has("minDuration")
+                                    || isInRange(value.textValue(), rules.get("minDuration")));
         };
     }
 
-    private static boolean isInRange(String text, JsonNode shortest) {
+    private static boolean isInRange(String text, JsonNode minDuration) {
         try {
             Duration duration = GoDuration.parse(text);
-            return duration.compareTo(GoDuration.parse(shortest.textValue())) >= 0
+            return duration.compareTo(GoDuration.parse(minDuration.textValue())) >= 0
                     && duration.compareTo(LONGEST) <= 0;
         } catch (IllegalArgumentException e) {
             return false;
@@ -165,9 +165,10 @@ public final class InputSchema {
         if (rules.has("minimum")) {
             return "a number from %s to %s".formatted(rules.get("minimum"), rules.get("maximum"));
         }
-        if (rules.has("shortest")) {
+        if (rules.has("minDuration")) {
             return "%s, from %s to 576h"
-                    .formatted(rules.get("title").textValue(), rules.get("shortest").textValue());
+                    .formatted(
+                            rules.get("title").textValue(), rules.get("minDuration").textValue());
         }
         if (rules.has("title")) {
             return rules.get("title").textValue();

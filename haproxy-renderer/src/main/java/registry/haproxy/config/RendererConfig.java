@@ -23,7 +23,7 @@ import registry.api.tls.TlsFiles;
  *
  * @param file its name
  * @param publish each rule as in the input, with its defaults
- * @param leftOut services that can't be published, and why
+ * @param unpublishedServices services that can't be published, and why
  */
 public record RendererConfig(
         String file,
@@ -37,7 +37,7 @@ public record RendererConfig(
         List<FrontendConfig> frontends,
         List<ObjectNode> publish,
         List<ServiceConfig> services,
-        List<String> leftOut) {
+        List<String> unpublishedServices) {
 
     public RendererConfig {
         agents =

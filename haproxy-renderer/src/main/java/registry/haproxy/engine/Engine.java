@@ -102,7 +102,7 @@ public final class Engine implements Runnable {
     private boolean needsPassSoon;
 
     private boolean started;
-    private boolean inStep;
+    private boolean inSync;
     private boolean serving = true;
 
     /**
@@ -205,7 +205,7 @@ public final class Engine implements Runnable {
         }
         if (full) {
             Optional.ofNullable(configUpdater.failure()).ifPresent(problems::add);
-            inStep = quiet && problems.isEmpty() && loaded == version && !reloader.isPending();
+            inSync = quiet && problems.isEmpty() && loaded == version && !reloader.isPending();
         }
         if (full || !problems.isEmpty()) {
             report(problems);
@@ -350,7 +350,7 @@ public final class Engine implements Runnable {
                                             || slot.hasTimedOut()
                                             || !slot.isInService() && !slot.isUnused())
                                     && slot.sinceChange() <= longestWait + TIMER_MARGIN_SECONDS;
-            if (desired.view(service).held()
+            if (desired.view(service).stale()
                     || actual.getOrDefault(service.key(), List.of()).stream()
                             .anyMatch(isWaiting.or(Slot::isWarmingUp))) {
                 return true;
@@ -426,7 +426,8 @@ public final class Engine implements Runnable {
         failed.look(session, begun);
         schedule.lookedLonger(System.nanoTime() - begun);
         if (schedule.takeCertificates()) {
-            status.expiring(Certificates.endingBefore(Instant.now().plus(EXPIRES_SOON), session));
+            status.expiringCertificates(
+                    Certificates.endingBefore(Instant.now().plus(EXPIRES_SOON), session));
             if (Certificates.haveChanged(renderer.text(), session)) {
                 reload("a certificate has changed");
             }
@@ -614,7 +615,7 @@ public final class Engine implements Runnable {
         } else if (status.fine()) {
             LOG.info("HAProxy is in step again");
         }
-        if (status.update(config, desired, seen, failed, reloader, version, loaded, inStep)
+        if (status.update(config, desired, seen, failed, reloader, version, loaded, inSync)
                 || saveReport.failure() != null) {
             saveReport.request();
         }

@@ -204,7 +204,8 @@ public final class PublishedServices implements Runnable {
             }
         }
         // One that is gone keeps its backend until there is another reason for a reload.
-        if (listed.entrySet().containsAll(now.entrySet()) && served.leftOut().isEmpty()) {
+        if (listed.entrySet().containsAll(now.entrySet())
+                && served.unpublishedServices().isEmpty()) {
             return;
         }
         listed.keySet().removeIf(name -> !now.containsKey(name) && !hasInstances(name));
@@ -250,8 +251,8 @@ public final class PublishedServices implements Runnable {
     }
 
     private void serve(RendererConfig next) {
-        next.leftOut().stream()
-                .filter(one -> !served.leftOut().contains(one))
+        next.unpublishedServices().stream()
+                .filter(one -> !served.unpublishedServices().contains(one))
                 .forEach(one -> LOG.warn("not published: {}", one));
         served = next;
         changed.accept(next);
@@ -269,7 +270,7 @@ public final class PublishedServices implements Runnable {
         Set<String> keys = services.stream().map(ServiceConfig::key).collect(Collectors.toSet());
         Map<String, String> owners = new HashMap<>();
         input.services().forEach(service -> own(owners, service));
-        List<String> leftOut = new ArrayList<>();
+        List<String> unpublishedServices = new ArrayList<>();
         for (ObjectNode rule : input.publish()) {
             int before = services.size();
             listed.forEach((name, tags) -> {
@@ -290,12 +291,12 @@ public final class PublishedServices implements Runnable {
                     List<ServiceConfig> published = services(rule, name, keys);
                     own(owners, published.getFirst());
                     services.addAll(published);
-                } else if (leftOut.size() < MOST_TOLD) {
-                    leftOut.add(Printable.of(name) + ": " + why);
+                } else if (unpublishedServices.size() < MOST_TOLD) {
+                    unpublishedServices.add(Printable.of(name) + ": " + why);
                 }
             });
         }
-        return input.with(input.dataDir(), services, leftOut);
+        return input.with(input.dataDir(), services, unpublishedServices);
     }
 
     private static void own(Map<String, String> owners, ServiceConfig service) {

@@ -243,7 +243,7 @@ public final class RemovedServices implements Runnable {
     private RendererConfig extended(List<ServiceConfig> removed) {
         List<ServiceConfig> services =
                 Stream.concat(configured.services().stream(), removed.stream()).toList();
-        return configured.with(configured.dataDir(), services, configured.leftOut());
+        return configured.with(configured.dataDir(), services, configured.unpublishedServices());
     }
 
     private static Set<String> keys(List<ServiceConfig> services) {

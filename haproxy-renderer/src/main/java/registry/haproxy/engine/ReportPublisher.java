@@ -150,10 +150,12 @@ public final class ReportPublisher implements Runnable {
         ObjectNode bounded = report.deepCopy();
         bounded.remove("errors");
         ArrayNode services = bounded.withArray("services");
-        bounded.put("moreServices", cut(services, MAX_SERVICES));
+        bounded.put("omittedServices", cut(services, MAX_SERVICES));
         for (JsonNode service : services) {
             int more = cut((ArrayNode) service.get("differences"), MAX_DIFFERENCES);
-            ((ObjectNode) service).put("more", more).remove(List.of("answeredAt", "servers"));
+            ((ObjectNode) service)
+                    .put("omittedDifferences", more)
+                    .remove(List.of("lastResponseAt", "servers"));
         }
         return bounded;
     }

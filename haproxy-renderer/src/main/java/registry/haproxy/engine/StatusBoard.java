@@ -79,8 +79,8 @@ public final class StatusBoard {
     }
 
     /** Notes which certificates have expired or will do so soon, and when. */
-    void expiring(Map<String, Instant> certificates) {
-        ObjectNode ends = state.putObject("expiring");
+    void expiringCertificates(Map<String, Instant> certificates) {
+        ObjectNode ends = state.putObject("expiringCertificates");
         certificates.forEach((file, end) -> ends.put(file, end.toString()));
     }
 
@@ -105,18 +105,18 @@ public final class StatusBoard {
             Map<String, List<Slot>> actual,
             FailedRequests failed,
             Reloader reloader,
-            long wanted,
+            long desiredVersion,
             long loaded,
-            boolean inStep) {
+            boolean inSync) {
         if (reloader.reloads() != state.path("reloads").asLong()) {
             state.put("lastReloadAt", Instant.now().toString());
         }
-        state.put("inStep", inStep)
-                .put("wantedVersion", wanted)
+        state.put("inSync", inSync)
+                .put("desiredVersion", desiredVersion)
                 .put("loadedVersion", loaded)
                 .put("reloads", reloader.reloads())
                 .put("statsPage", config.haproxy().statsPage());
-        state.set("leftOut", Json.mapper().valueToTree(config.leftOut()));
+        state.set("unpublishedServices", Json.mapper().valueToTree(config.unpublishedServices()));
         Map<String, ServiceConfig> byKey = new HashMap<>();
         config.services().forEach(service -> byKey.put(service.key(), service));
         ArrayNode services = state.putArray("services");
@@ -168,10 +168,11 @@ public final class StatusBoard {
         row.put("key", service.key()).put("service", service.service());
         row.put("datacenter", service.datacenter());
         row.put("instances", view.members().size()).put("up", 0).put("down", 0).put("drained", 0);
-        row.put("skipped", view.skipped().size()).put("held", view.held());
-        row.put("answeredAt", Objects.toString(view.answeredAt(), null)).put("error", view.error());
+        row.put("skipped", view.skipped().size()).put("stale", view.stale());
+        row.put("lastResponseAt", Objects.toString(view.lastResponseAt(), null))
+                .put("error", view.error());
         row.put("failedPercent", failed.percent(service.key()));
-        ArrayNode failedBy = row.putArray("failedBy");
+        ArrayNode failingServers = row.putArray("failingServers");
         ArrayNode differences = row.putArray("differences");
         ArrayNode servers = row.putArray("servers");
         for (DesiredServer server : view.members()) {
@@ -187,7 +188,7 @@ public final class StatusBoard {
             if (is.equals("down")) {
                 add(differences, server.name(), server.endpoint(), is, slot.checkText());
             } else if (is.equals("up") && failed.isFailing(service.key(), slot.name())) {
-                failedBy.add(server.name());
+                failingServers.add(server.name());
             }
         }
         serving.forEach((endpoint, slot) -> add(differences, slot.name(), endpoint, "extra", ""));
@@ -196,12 +197,12 @@ public final class StatusBoard {
     }
 
     private static void add(
-            ArrayNode differences, String server, Object address, String state, String why) {
+            ArrayNode differences, String server, Object address, String state, String reason) {
         differences
                 .addObject()
                 .put("server", server)
                 .put("address", address.toString())
                 .put("state", state)
-                .put("why", why);
+                .put("reason", reason);
     }
 }

@@ -18,17 +18,17 @@ public final class StatusServer implements AutoCloseable {
     /** Name, type, member of the state or of each service in it, and meaning. */
     private static final String METRICS =
             """
-            in_step gauge inStep whether HAProxy served just what it should at the last look
+            in_sync gauge inSync whether HAProxy served just what it should at the last look
             reloads_total counter reloads reloads that HAProxy has done for us
             changes_total counter changes changes made through HAProxy's socket
             errors_total counter errors passes that met a problem
             service_instances gauge instances instances that HAProxy should serve
             service_draining gauge drained instances that finish what they have
             service_skipped gauge skipped instances left out because of what they are registered with
-            service_held gauge held whether instances are served that the registry does not list now
+            service_stale gauge stale whether instances are served that the registry does not list now
             service_failed_requests_percent gauge failedPercent requests of the last seconds that got an error or no answer
-            service_failing gauge error whether the last question to the registry failed
-            service_answer_age_seconds gauge answeredAt time since the registry's last answer
+            service_query_failed gauge error whether the last question to the registry failed
+            service_last_response_age_seconds gauge lastResponseAt time since the registry's last answer
             """;
 
     private final StatusBoard board;
@@ -100,7 +100,7 @@ public final class StatusServer implements AutoCloseable {
     private static String value(String member, JsonNode value) {
         return switch (member) {
             case "error" -> value.isTextual() ? "1" : "0";
-            case "answeredAt" -> value.isTextual() ? age(Instant.parse(value.asText())) : "NaN";
+            case "lastResponseAt" -> value.isTextual() ? age(Instant.parse(value.asText())) : "NaN";
             default -> Long.toString(value.asLong());
         };
     }

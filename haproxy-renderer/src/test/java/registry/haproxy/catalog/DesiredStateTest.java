@@ -72,7 +72,7 @@ class DesiredStateTest {
         state.answered(service(""), failing(1, 2), 7);
         clock.now = clock.now.plusSeconds(100);
         assertThat(state.members(service(""))).contains(passing(1).members());
-        assertThat(state.view(service("")).held()).isTrue();
+        assertThat(state.view(service("")).stale()).isTrue();
         assertThat(state.members(service("on_empty: drop"))).contains(List.of());
     }
 
@@ -172,7 +172,7 @@ class DesiredStateTest {
         assertThat(open().members(service)).contains(List.of());
         assertThat(state.members(service)).contains(List.of());
         assertThat(state.expired(service)).hasSize(1);
-        assertThat(state.view(service).held()).isFalse();
+        assertThat(state.view(service).stale()).isFalse();
         // Back from maintenance, and into it again: its time begins anew.
         state.answered(service, passing(1), 7);
         assertThat(state.members(service).orElseThrow())

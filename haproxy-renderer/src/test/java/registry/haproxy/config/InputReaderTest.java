@@ -210,7 +210,9 @@ class InputReaderTest {
         RendererConfig config = InputReader.parse(YAML, text);
         // What the backup adds has no entrance.
         String read = config.toString().replace(config.services().getLast().toString(), "");
-        assertThat(read.replaceAll("(template|portFromMeta)=null, ", "").replace("leftOut=[]", ""))
+        assertThat(
+                        read.replaceAll("(template|portFromMeta)=null, ", "")
+                                .replace("unpublishedServices=[]", ""))
                 .contains("certificate=/etc/c.pem", "ca=/c.pem", "listen=[::1]")
                 .doesNotContain("=null,", "=[]", "={}", "=,");
         assertThat(config.services().getFirst().routes().getFirst().keys())

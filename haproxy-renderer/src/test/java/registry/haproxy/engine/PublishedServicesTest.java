@@ -77,7 +77,7 @@ class PublishedServicesTest {
                 1);
         // Lost by the registry, and still served.
         assertThat(list("A")).containsExactly("web:a");
-        assertThat(served.leftOut()).containsExactly("A: its host is that of web:a");
+        assertThat(served.unpublishedServices()).containsExactly("A: its host is that of web:a");
     }
 
     /** Imported data is not subject to the registry's limits. */
@@ -90,7 +90,7 @@ class PublishedServicesTest {
     void oneThatHaproxyRefusesDoesNotKeepTheOthersOut() {
         assertThat(list("a", "b", "s", "taken", "z"))
                 .containsExactly("web:a", "web:b", "web:s", "web:z");
-        assertThat(served.leftOut())
+        assertThat(served.unpublishedServices())
                 .singleElement()
                 .asString()
                 .startsWith("taken: haproxy -c: ")
@@ -163,7 +163,7 @@ class PublishedServicesTest {
                         """
                                 .formatted(port));
         try {
-            assertThat(PublishedServices.ask(input).leftOut())
+            assertThat(PublishedServices.ask(input).unpublishedServices())
                     .containsExactly("n7: more than 1000 services have the tag public");
         } finally {
             registry.stop(0);
@@ -219,7 +219,7 @@ class PublishedServicesTest {
         listed.put("both", Set.of("public", "static"));
         RendererConfig config = complete(listed);
         assertThat(keys(config)).containsExactly("shop", "web:Blog", "web:a-static", "web:both");
-        assertThat(config.leftOut())
+        assertThat(config.unpublishedServices())
                 .containsExactly(
                         "blog: its host is that of web:Blog",
                         "own: its host is that of shop",
@@ -238,7 +238,7 @@ class PublishedServicesTest {
         }
         RendererConfig config = complete(listed);
         assertThat(keys(config)).hasSize(1 + 1000).contains("web:n999");
-        assertThat(config.leftOut())
+        assertThat(config.unpublishedServices())
                 .hasSize(20)
                 .startsWith("a b: a host can't have this name")
                 .contains("a\\r\\nb: a host can't have this name");

@@ -73,7 +73,7 @@ class StatusBoardTest {
                         List.of(new SkippedInstance("n0/web", "no address")));
         desired.answered(config.services().getFirst(), answer, 1);
         ServiceConfig web = config.services().getFirst();
-        ObjectNode status = Json.mapper().createObjectNode().put("inStep", false);
+        ObjectNode status = Json.mapper().createObjectNode().put("inSync", false);
         status.putArray("services").add(StatusBoard.of(web, desired.view(web), slots, failed));
         return ReportPublisher.bounded(status);
     }
@@ -87,11 +87,11 @@ class StatusBoardTest {
         failed(4, "web,srv1,70,70,20 web,srv2,70,50,0 web,BACKEND,140,120,20");
         JsonNode web = report(config(1), 2, slots).at("/services/0");
         assertThat(web.path("failedPercent").asInt()).isEqualTo(50);
-        assertThat(web.path("failedBy").toString()).isEqualTo("[\"n1/web\"]");
+        assertThat(web.path("failingServers").toString()).isEqualTo("[\"n1/web\"]");
         failed(10, "web,srv1,90,90,40 web,srv2,90,50,0 web,BACKEND,180,140,40");
         web = report(config(1), 2, slots).at("/services/0");
         assertThat(web.path("failedPercent").asInt()).isEqualTo(100);
-        assertThat(web.path("failedBy").toString()).isEqualTo("[\"n1/web\",\"n2/web\"]");
+        assertThat(web.path("failingServers").toString()).isEqualTo("[\"n1/web\",\"n2/web\"]");
         // A reload begins anew.
         failed(11, "web,srv1,1,1,0 web,srv2,1,1,0 web,BACKEND,2,2,0");
         assertThat(report(config(1), 2, slots).at("/services/0/failedPercent").asInt()).isZero();
@@ -118,13 +118,14 @@ class StatusBoardTest {
         assertThat(web.toString())
                 .startsWith(
                         """
-                        {"key":"web","service":"web","datacenter":null,"instances":4,"up":1,"down":1,"drained":1,"skipped":1,"held":false,\
+                        {"key":"web","service":"web","datacenter":null,"instances":4,"up":1,"down":1,"drained":1,"skipped":1,"stale":false,\
                         """
                                 .strip());
         assertThat(web.path("differences"))
                 .extracting(one -> one.path("server").asText() + " " + one.path("state").asText())
                 .containsExactly("n2/web down", "n4/web missing", "srv5 extra", "n0/web skipped");
-        assertThat(web.path("differences").path(0).path("why").asText()).isEqualTo("can't connect");
+        assertThat(web.path("differences").path(0).path("reason").asText())
+                .isEqualTo("can't connect");
     }
 
     @Test
@@ -145,7 +146,7 @@ class StatusBoardTest {
     void itIsBounded() {
         JsonNode web = report(config(1), 200, List.of()).path("services").path(0);
         assertThat(web.path("differences")).hasSize(20);
-        assertThat(web.path("more").asInt()).isEqualTo(181);
+        assertThat(web.path("omittedDifferences").asInt()).isEqualTo(181);
     }
 
     /** Sessions and keys as a registry has them. */

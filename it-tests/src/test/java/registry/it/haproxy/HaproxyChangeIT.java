@@ -95,14 +95,14 @@ final class HaproxyChangeIT {
         JsonNode report = Json.tree(registry.get(reports, SHORT).body()).path(0);
         String key = "/v1/kv/" + report.path("Key").asText();
         String session = report.path("Session").asText();
-        Site.await(() -> registry.get(key + "?raw", SHORT).text().contains("\"inStep\":true"));
+        Site.await(() -> registry.get(key + "?raw", SHORT).text().contains("\"inSync\":true"));
         site.agent().kill();
         site.agent().restart();
         Site.await(() ->
                 registry.put(key + "?acquire=" + session, "earlier".getBytes(UTF_8), SHORT).isOk());
         Awaitility.await()
                 .atMost(SHORT)
-                .until(() -> registry.get(key + "?raw", SHORT).text().contains("inStep"));
+                .until(() -> registry.get(key + "?raw", SHORT).text().contains("inSync"));
         assertThat(registry.get(key, SHORT).text()).contains(session);
     }
 

@@ -252,7 +252,7 @@ final class HaproxySoakIT {
         shopGeneration++;
         edit("rename the backend of shop to " + backendOf("shop"));
         awaitServing("shop");
-        Site.await(site::isInStep);
+        Site.await(site::isInSync);
     }
 
     private void restartCompanion() {

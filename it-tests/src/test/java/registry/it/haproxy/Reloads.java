@@ -73,7 +73,7 @@ record Reloads(Site site, SplittableRandom random) {
         var wanted = new TreeSet<>(extras.keySet());
         wanted.add(Site.WEB);
         try {
-            Site.await(() -> frontends().equals(wanted) && site.isInStep());
+            Site.await(() -> frontends().equals(wanted) && site.isInSync());
             return extras.values().stream().allMatch(port -> OpenLoop.send(local(port), 0).isGood())
                     && frontends().equals(wanted);
         } catch (ConditionTimeoutException e) {

@@ -102,7 +102,7 @@ record Scale(Site site, int services, int size, List<Integer> ports) {
     private void fillAndAwait() {
         fill();
         awaitAll();
-        Site.await(site::isInStep);
+        Site.await(site::isInSync);
     }
 
     private Outcome measure(int perSecond, Duration time) {

@@ -125,7 +125,7 @@ final class Site implements AutoCloseable {
             site.startCompanion();
             await(() -> Files.exists(site.configFile()));
             site.startHaproxy();
-            await(site::isInStep);
+            await(site::isInSync);
         } catch (RuntimeException | Error e) {
             String logs = site.logs();
             site.close();
@@ -216,7 +216,7 @@ final class Site implements AutoCloseable {
         String before = socket.version();
         signal(companion, "HUP");
         try {
-            await(() -> !socket.version().equals(before) && isInStep());
+            await(() -> !socket.version().equals(before) && isInSync());
         } catch (RuntimeException e) {
             throw new AssertionError("HAProxy does not take the change\n" + logs(), e);
         }
@@ -282,11 +282,11 @@ final class Site implements AutoCloseable {
     }
 
     /** Whether file and process have the same structure, with nothing on its way. */
-    boolean isInStep() {
+    boolean isInSync() {
         String loaded = socket.version();
         return !loaded.isEmpty()
                 && configText().contains("set-var proc.cfgver int(" + loaded + ")")
-                && report().replace(" ", "").contains("\"wantedVersion\":" + loaded + ",");
+                && report().replace(" ", "").contains("\"desiredVersion\":" + loaded + ",");
     }
 
     /** The companion's last one. */

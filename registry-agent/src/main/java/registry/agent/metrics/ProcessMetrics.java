@@ -36,7 +36,7 @@ public final class ProcessMetrics implements Metrics.Gauges {
         sink.put("runtime.total_gc_pause_ns", pauseMillis * 1e6);
         sink.put("runtime.total_gc_runs", runs);
         sink.put("jvm.heap_max_bytes", heap.getMax());
-        sink.put("jvm.heap_full_percent", HeapUse.ofProcess().percent());
+        sink.put("jvm.heap_used_percent", HeapUse.ofProcess().percent());
     }
 
     /**

@@ -45,12 +45,12 @@ public record StateGauges(ServerClient server, String datacenter) implements Met
     /** How many services are in which state, and whether all is well. */
     private void readHealth(Sink sink) throws InterruptedException {
         Judgement judgement = Json.read(server.read(SUMMARY).body(), Judgement.class);
-        sink.put("health.well", judgement.state() == Judgement.State.WELL ? 1 : 0);
-        for (var state : List.of("down", "flapping", "weakened", "maintenance")) {
+        sink.put("health.healthy", judgement.state() == Judgement.State.HEALTHY ? 1 : 0);
+        for (var state : List.of("down", "flapping", "degraded", "maintenance")) {
             sink.put(
                     "health.services",
-                    judgement.findings().stream()
-                            .filter(each -> each.subject() == Judgement.Subject.SERVICE)
+                    judgement.problems().stream()
+                            .filter(each -> each.kind() == Judgement.Subject.SERVICE)
                             .filter(each -> each.state().word().equals(state))
                             .count(),
                     "state",

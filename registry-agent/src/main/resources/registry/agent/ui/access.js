@@ -10,7 +10,7 @@ export const access = {
     title: 'Access',
     reads: () => [],
     View({search}) {
-        const {body: refused, fault} = usePoll('/v1/acl/refused');
+        const {body: refused, fault} = usePoll('/v1/acl/denials');
         const {body: tokens = []} = usePoll('/v1/acl/tokens');
         const {body: policies = []} = usePoll('/v1/acl/policies');
         const {body: copy} = usePoll('/v1/acl/replication');

@@ -85,11 +85,11 @@ function Frame({name, search, count, children}) {
             <button class="link ${link}" onClick=${pause} title=${isPaused() ? 'Go on' : 'Pause'}>${link}</button>
         </header>
         ${health && !old && !health.Complete && html`<${TokenForm} banner text="Your token may not see everything here. Another one"/>`}
-        ${old && html`<p class="banner" role="alert">${name !== '' && `${clean(health.Text)}. `}Below is the last known state${knownAt() > 0 && `, of ${moment(knownAt())}`}.</p>`}
+        ${old && html`<p class="banner" role="alert">${name !== '' && `${clean(health.Message)}. `}Below is the last known state${knownAt() > 0 && `, of ${moment(knownAt())}`}.</p>`}
         ${why && html`<p class="banner" role="alert">${why.status === 403 ? '' : `Not updated since ${moment(why.since)}: `}${clean(why.text)}</p>`}
         <main>${children}</main>
         <footer><button onClick=${() => document.getElementById('help').showModal()}>Shortcuts and token</button> ${clean(agent.node)}</footer>
-        <p class="aloud" role="status">${clean(health?.Text)}</p><${Help}/>`;
+        <p class="aloud" role="status">${clean(health?.Message)}</p><${Help}/>`;
 }
 
 /** Services and nodes that match, whatever the page is. */

@@ -13,7 +13,7 @@ export const cluster = {
         const {body: state, fault} = usePoll('/v1/operator/autopilot/state');
         const {body: members} = usePoll('/v1/agent/members');
         const {body: self} = usePoll('/v1/agent/self');
-        const full = self?.Stats.runtime.heap_full_percent;
+        const full = self?.Stats.runtime.heap_used_percent;
         const wanted = member => matches(search, member.Name, member.Addr, MEMBER_STATES[member.Status]);
         return html`<h1 tabindex="-1">Cluster</h1>
             ${fault && html`<p class="fault">${clean(fault)}</p>`}

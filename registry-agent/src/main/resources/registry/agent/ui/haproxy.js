@@ -8,10 +8,10 @@ export const COMPANIONS = '/v1/kv/registry-haproxy/?recurse';
 
 /** What a report has. Anybody who may write below the key can write something else. */
 const REPORT = {
-    node: '', reportedAt: '', inStep: false, problem: '', lastError: '', lastErrorAt: '', reloads: 0, lastReloadAt: '', statsPage: '', moreServices: 0,
+    node: '', reportedAt: '', inSync: false, problem: '', lastError: '', lastErrorAt: '', reloads: 0, lastReloadAt: '', statsPage: '', omittedServices: 0,
     services: [{
-        key: '', service: '', instances: 0, up: 0, down: 0, drained: 0, held: false, failedPercent: 0, failedBy: [''], more: 0,
-        differences: [{server: '', address: '', state: '', why: ''}],
+        key: '', service: '', instances: 0, up: 0, down: 0, drained: 0, stale: false, failedPercent: 0, failingServers: [''], omittedDifferences: 0,
+        differences: [{server: '', address: '', state: '', reason: ''}],
     }],
 };
 
@@ -34,21 +34,21 @@ export const companions = () => (read(COMPANIONS) ?? []).map(({Key, Value, Sessi
     const value = parsed(new TextDecoder().decode(bytes));
     const report = shaped(REPORT, value);
     report.node ||= Key.split('/')[1];
-    const agrees = report.inStep && report.services.every(service => service.differences.length === 0 && !service.held);
-    const expiring = Object.entries(Object(value?.expiring));
-    return {...report, expiring, key: Key, ended: !Session, agrees, finding: findingOf('haproxy', report.node)};
+    const agrees = report.inSync && report.services.every(service => service.differences.length === 0 && !service.stale);
+    const expiringCertificates = Object.entries(Object(value?.expiringCertificates));
+    return {...report, expiringCertificates, key: Key, ended: !Session, agrees, finding: findingOf('haproxy', report.node)};
 });
 
 /** Requests that fail although HAProxy finds the servers up. */
-const failures = ({failedPercent, failedBy}) => failedPercent > 0 &&
-    html` <b class="critical">${failedPercent} % of the requests fail${failedBy.length > 0 && ` (${clean(failedBy.join(', '))})`}.</b>`;
+const failures = ({failedPercent, failingServers}) => failedPercent > 0 &&
+    html` <b class="critical">${failedPercent} % of the requests fail${failingServers.length > 0 && ` (${clean(failingServers.join(', '))})`}.</b>`;
 
 /** What each HAProxy does with a service. */
 export const Serving = ({service}) => companions().filter(each => !each.ended).flatMap(each => each.services.filter(row => row.service === service).map(row => html`
     <p class="hint" key=${each.key + row.key}>
-        <${State} is=${row.failedPercent ? 'critical' : row.differences.length || row.held ? 'warning' : 'passing'} quiet/>
+        <${State} is=${row.failedPercent ? 'critical' : row.differences.length || row.stale ? 'warning' : 'passing'} quiet/>
         <a href="#/haproxy">HAProxy on <${Name} of=${each.node}/></a> sends requests to ${row.up} of ${row.instances}.${failures(row)}
-        ${row.differences.map(({server, state, why}) => html` <${Name} of=${server}/> is ${state}${why && `: ${clean(why)}`}.`)}
+        ${row.differences.map(({server, state, reason}) => html` <${Name} of=${server}/> is ${state}${reason && `: ${clean(reason)}`}.`)}
     </p>`));
 
 export const haproxy = {
@@ -64,7 +64,7 @@ export const haproxy = {
 
 function Companion({of, search}) {
     const {finding} = of;
-    const fault = finding && html`<p class="fault">${clean(finding.Text)}${finding.Since && ` since ${moment(finding.Since)}`}</p>`;
+    const fault = finding && html`<p class="fault">${clean(finding.Message)}${finding.Since && ` since ${moment(finding.Since)}`}</p>`;
     if (of.ended) {
         return html`<section><h2><${State} is=${toneOf(finding)} quiet/> <${Name} of=${of.node}/></h2>
             ${fault}
@@ -76,24 +76,24 @@ function Companion({of, search}) {
     const services = of.services.filter(({key, service, differences}) =>
         matches(search, of.node, key, service, differences.map(each => Object.values(each))));
     const differences = services.flatMap(service => service.differences.map(each => ({...each, service: service.key})));
-    const left = of.moreServices + services.reduce((sum, service) => sum + service.more, 0);
+    const left = of.omittedServices + services.reduce((sum, service) => sum + service.omittedDifferences, 0);
     return html`<section>
         <h2><${State} is=${toneOf(finding)} quiet/> <${Name} of=${of.node}/>${' '}
             <small>${of.agrees ? 'in sync with the catalogue' : 'differs from the catalogue'} · ${of.reloads} reloads
                 ${of.lastReloadAt && `, last ${moment(of.lastReloadAt)}`}</small></h2>
         ${fault}
-        ${of.expiring.map(([file, end]) => html`<p class="fault">The certificate <${Name} of=${file}/> expires at ${moment(end)}.</p>`)}
+        ${of.expiringCertificates.map(([file, end]) => html`<p class="fault">The certificate <${Name} of=${file}/> expires at ${moment(end)}.</p>`)}
         ${!of.problem && of.lastError && html`<p class="hint">Last error, ${moment(of.lastErrorAt)}: <${Name} of=${of.lastError}/></p>`}
-        ${services.filter(service => service.held).map(({key}) => html`
+        ${services.filter(service => service.stale).map(({key}) => html`
             <p class="hint">The catalogue lists no instance of <b><${Name} of=${key}/></b>: HAProxy keeps the last ones.</p>`)}
         ${services.filter(service => service.failedPercent > 0).map(service => html`<p><${ServiceLink} of=${service.service}/>:${failures(service)}</p>`)}
         ${differences.length > 0 && html`<${Table} name="Differences" head=${['', 'Server', 'Address', 'In HAProxy', 'Why']}
-            of=${differences} row=${({service, server, address, state, why}) => html`<tr key=${service + '/' + server}>
+            of=${differences} row=${({service, server, address, state, reason}) => html`<tr key=${service + '/' + server}>
                 <td class="mark"><${State} is="warning" quiet/></td>
                 <td class="main"><${Name} of=${server}/> <small><${Name} of=${service}/></small></td>
                 <td class="code">${clean(address)}</td>
                 <td>${state}</td>
-                <td class="output">${clean(why)}</td>
+                <td class="output">${clean(reason)}</td>
             </tr>`}/>`}
         <${Table} name="Services" figures none="It serves nothing." head=${['Service', 'In the catalogue', 'Up', 'Down', 'Drained']}
             of=${services} row=${({key, service, instances, up, down, drained}) => html`<tr key=${key}>

@@ -172,18 +172,18 @@ async function run(signal) {
 /** Asks how the cluster is. */
 async function judge(signal) {
     const next = await get('/v1/health/summary', signal)
-        .catch(error => error.status === 403 ? {State: 'unknown', Text: error.message, Leader: true, Findings: []}
-            : {State: 'down', Text: error.status ? error.message : 'The agent that serves this page does not answer', Leader: false, Services: 0, Findings: []});
+        .catch(error => error.status === 403 ? {State: 'unknown', Message: error.message, Leader: true, Problems: []}
+            : {State: 'down', Message: error.status ? error.message : 'The agent that serves this page does not answer', Leader: false, Services: 0, Problems: []});
     if (signal.aborted) {
         return;
     }
     const last = judgement;
     // Whoever knows nothing leaves what was known before.
-    judgement = next.Leader || next.Services ? next : {...last, ...next, Findings: last?.Findings ?? []};
+    judgement = next.Leader || next.Services ? next : {...last, ...next, Problems: last?.Problems ?? []};
     if (next.Leader) {
         wellKnownAt = Date.now();
     }
-    findings = new Map(judgement.Findings.map(each => [`${each.Subject} ${each.Name}`, each]));
+    findings = new Map(judgement.Problems.map(each => [`${each.Kind} ${each.Name}`, each]));
     if (JSON.stringify(last) !== JSON.stringify(judgement)) {
         changed();
     }

@@ -27,7 +27,7 @@ const row = ({ID, Name: name, Node, TTL, Behavior, LockDelay, keys}) => html`<tr
     <td><span class="unit">ends </span>${TTL ? `${TTL} after its last renewal` : 'when its node or one of its checks fails'}</td>
     <td>${Behavior === 'delete' ? 'its keys are deleted' : `its keys are free after ${LockDelay / 1e9} s`}</td>
     <td class="actions">
-        <${Action} label="End session" command=${() => `registry session end ${ID}`}
+        <${Action} label="End session" command=${() => `registry session destroy ${ID}`}
             run=${() => send('PUT', at`/v1/session/destroy/${ID}`)}>
             The session <b><${Name} of=${name || ID}/></b> of <${Name} of=${Node}/> ends.${' '}
             ${keys.length === 0 ? 'It holds no key.' : `These keys are ${Behavior === 'delete' ? 'deleted' : 'released, and others can lock them'}: `}

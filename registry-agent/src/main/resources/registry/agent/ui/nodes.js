@@ -22,7 +22,7 @@ export const NodeTable = ({of, none}) => html`<${Table} name="Nodes" long none=$
         <td class="mark"><${State} is=${state} quiet/></td>
         <td class="main"><${NodeLink} of=${node.Node} go/></td>
         <td class="code">${clean(node.Address)}</td>
-        <td>${firstLine(finding?.Text)}</td>
+        <td>${firstLine(finding?.Message)}</td>
         <td class="since"><${Since} time=${finding?.Since}/></td>
         <td class="tags"><${Tags} of=${metaOf(node)}/></td>
     </tr>`}/>`;

@@ -11,7 +11,7 @@ export const checkTexts = check => [check.Node, check.Name, check.CheckID, check
     `is:${stateOf(check)}`, (check.ServiceTags ?? []).map(tag => `tag:${tag}`)];
 
 /** What is wrong, the worst first; a node speaks for services that only lost instances with it. */
-export const problems = () => (judged()?.Findings ?? []).filter(finding => !finding.Folded);
+export const problems = () => (judged()?.Problems ?? []).filter(finding => !finding.Suppressed);
 
 export const now = {
     title: 'Now',
@@ -23,13 +23,13 @@ export const now = {
             return html`<h1 tabindex="-1">Now</h1><${Missing}/>`;
         }
         const changes = read(LAST_CHANGES) ?? [];
-        const found = problems().filter(each => matches(search, each.Name, each.Text, `is:${toneOf(each)}`, each.Causes.map(Object.values)));
+        const found = problems().filter(each => matches(search, each.Name, each.Message, `is:${toneOf(each)}`, each.Causes.map(Object.values)));
         // The first problem says the rest.
-        const text = found.some(each => each.Text === all.Text) ? all.Text.replace(/: .*/s, '') : all.Text;
+        const text = found.some(each => each.Message === all.Message) ? all.Message.replace(/: .*/s, '') : all.Message;
         return html`<h1 tabindex="-1" class="verdict ${toneOf(all)}">${firstLine(text)}</h1>
             ${all.Leader && all.Complete && all.Services === 0 && html`<p class="hint">Register the first one:</p>
                 <pre class="command">registry services register -name=web -port=8080</pre>`}
-            <${Rows} as="ul" of=${found} row=${each => html`<${Problem} key=${each.Subject + each.Name + each.Text} of=${each}/>`}/>
+            <${Rows} as="ul" of=${found} row=${each => html`<${Problem} key=${each.Kind + each.Name + each.Message} of=${each}/>`}/>
             ${datacenters.slice(1).map(each => html`<${Datacenter} key=${each} name=${each}/>`)}
             <h2>What changed</h2>
             ${changes.length > 0 ? html`<${Changes} brief of=${changes.filter(change => matches(search, checkTexts(change)))}/>`
@@ -45,13 +45,13 @@ function Datacenter({name}) {
 
 const PLACES = {service: name => at`#/services/${name}`, node: name => at`#/nodes/${name}`, haproxy: () => '#/haproxy', servers: () => '#/cluster'};
 
-function Problem({of: {Subject, Name, Text, Since: since, Causes, ...state}}) {
+function Problem({of: {Kind, Name, Message, Since: since, Causes, ...state}}) {
     return html`<li class="problem ${toneOf(state)}">
         <${State} is=${toneOf(state)} quiet/>
-        <span class="subject"><${Link} to=${PLACES[Subject](Name)} of=${Text} go/></span>
+        <span class="subject"><${Link} to=${PLACES[Kind](Name)} of=${Message} go/></span>
         <span class="since">${since && html`<${Since} time=${since}/> <small>since ${moment(since)}</small>`}</span>
         ${Causes.map(cause => html`<span class="output"><${Cause} of=${cause} service=${Name}/></span>`)}
-        ${Causes[0]?.Advice && html`<span class="output">${clean(Causes[0].Advice)}</span>`}
+        ${Causes[0]?.Remediation && html`<span class="output">${clean(Causes[0].Remediation)}</span>`}
     </li>`;
 }
 

@@ -53,7 +53,7 @@ export const stateOf = check => /^_(node|service)_maintenance/.test(check.CheckI
 export const said = check => check?.Output || (check && stateOf(check) === 'maintenance' ? check.Notes : '');
 
 /** The state of a check that looks like what was judged. */
-export const toneOf = finding => ({down: 'critical', flapping: 'warning', weakened: 'warning', maintenance: 'maintenance', unknown: 'gone'})[finding?.State] ?? 'passing';
+export const toneOf = finding => ({down: 'critical', flapping: 'warning', degraded: 'warning', maintenance: 'maintenance', unknown: 'gone'})[finding?.State] ?? 'passing';
 
 /** The worst state of some checks; none is passing. */
 export const worst = checks => STATES.find(state => checks.some(check => stateOf(check) === state)) ?? 'passing';

@@ -132,7 +132,7 @@ class RoutePermissionsTest {
             DELETE|/v1/acl/token/|/v1/acl/token/{none}|-|acl::write|
             PUT|/v1/acl/token/*/clone|/v1/acl/token/{none}/clone|-|acl::write|{}
             GET|/v1/acl/policies|/v1/acl/policies|-|acl::read|
-            GET|/v1/acl/refused|/v1/acl/refused|-|acl::read|
+            GET|/v1/acl/denials|/v1/acl/denials|-|acl::read|
             PUT|/v1/acl/policy|/v1/acl/policy|-|acl::write|{"Name":"p"}
             GET|/v1/acl/policy/|/v1/acl/policy/00000000-0000-0000-0000-000000000001|-|acl::read|
             PUT|/v1/acl/policy/|/v1/acl/policy/{none}|-|acl::write|{"Name":"p"}

@@ -29,14 +29,14 @@ public final class Refusals {
     /**
      * Requests of one token that lacked one right.
      *
-     * @param right as {@code key:write}
+     * @param permission as {@code key:write}
      * @param rule would allow them
      * @param count answers from a cache are not counted
      * @param secondsAgo when the last one was
      */
     public record Refusal(
             String accessorId,
-            String right,
+            String permission,
             String name,
             String rule,
             long count,

@@ -39,7 +39,7 @@ final class ClusterFindings {
                     ("client agents belong to another cluster: %s. To move an agent to this cluster, run \"registry leave\" on it and start it again"
                                     + " with retry_join set to this cluster's servers")
                             .formatted(names(clients, caller));
-            found.add(Finding.of(State.WEAKENED, Subject.SERVERS, "", text, null));
+            found.add(Finding.of(State.DEGRADED, Subject.SERVERS, "", text, null));
         }
         return found;
     }

@@ -33,11 +33,11 @@ record CompanionReport(
         boolean runs,
         String node,
         @Nullable Instant reportedAt,
-        boolean inStep,
+        boolean inSync,
         @Nullable String problem,
         @Nullable Instant problemSince,
         boolean serving,
-        Map<String, Instant> expiring,
+        Map<String, Instant> expiringCertificates,
         List<Backend> services) {
     /** How long a companion that has ended is missed. */
     private static final Duration MISSED = Duration.ofDays(1);
@@ -62,12 +62,12 @@ record CompanionReport(
             String datacenter,
             String backup,
             int up,
-            boolean held,
+            boolean stale,
             int failedPercent,
-            List<String> failedBy,
+            List<String> failingServers,
             List<Difference> differences) {}
 
-    record Difference(String server, String state, String why) {}
+    record Difference(String server, String state, String reason) {}
 
     /** Nothing when somebody else wrote the pair. */
     static Stream<CompanionReport> of(KvPair pair) {
@@ -108,7 +108,7 @@ record CompanionReport(
         Instant restarted = agent == null ? reportedAt.plus(REPEATS) : agent.since();
         return restarted != null && restarted.isAfter(now.minus(RETURNS))
                 ? Optional.empty()
-                : found(State.WEAKENED, Fault.UNREPORTED, List.of(), reportedAt);
+                : found(State.DEGRADED, Fault.UNREPORTED, List.of(), reportedAt);
     }
 
     private boolean serves() {
@@ -116,7 +116,7 @@ record CompanionReport(
     }
 
     private Optional<Finding> foundProblem() {
-        State state = serves() ? State.WEAKENED : State.DOWN;
+        State state = serves() ? State.DEGRADED : State.DOWN;
         return found(state, Fault.PROBLEM, List.of(String.valueOf(problem)), problemSince);
     }
 
@@ -132,7 +132,7 @@ record CompanionReport(
      * @param known what was found about each service, by its key
      */
     Optional<Finding> finding(Map<String, Finding> known, Instant now) {
-        State lacks = State.WEAKENED;
+        State lacks = State.DEGRADED;
         List<String> without = new ArrayList<>();
         List<String> differing = new ArrayList<>();
         for (Backend each : services) {
@@ -141,16 +141,16 @@ record CompanionReport(
             if (service != null && service.state() == State.DOWN || !each.backup().isEmpty()) {
                 continue; // Whatever HAProxy does with it.
             }
-            if (each.up() == 0 && !each.held()) {
+            if (each.up() == 0 && !each.stale()) {
                 without.add(Wording.missing(each, service != null || !isOwn));
                 if (service != null || each.failedPercent() >= Judge.ALL_FAIL) {
                     lacks = State.DOWN;
                 }
-            } else if (each.held() || !each.differences().isEmpty()) {
+            } else if (each.stale() || !each.differences().isEmpty()) {
                 differing.add(Wording.service(each));
             }
         }
-        Map<String, Instant> expired = new LinkedHashMap<>(expiring);
+        Map<String, Instant> expired = new LinkedHashMap<>(expiringCertificates);
         expired.values().removeIf(end -> !end.isBefore(now));
         if (!serves()) {
             return foundProblem();
@@ -161,12 +161,13 @@ record CompanionReport(
         } else if (problem != null) {
             return foundProblem();
         } else if (!differing.isEmpty()) {
-            return found(State.WEAKENED, Fault.DIFFERENT, differing, null);
-        } else if (!expiring.isEmpty()) {
-            return found(State.WEAKENED, Fault.CERTIFICATE_EXPIRES, expiring.keySet(), null);
+            return found(State.DEGRADED, Fault.DIFFERENT, differing, null);
+        } else if (!expiringCertificates.isEmpty()) {
+            return found(
+                    State.DEGRADED, Fault.CERTIFICATE_EXPIRES, expiringCertificates.keySet(), null);
         }
-        return inStep || reportedAt == null || !reportedAt.isBefore(now.minus(FOLLOWS))
+        return inSync || reportedAt == null || !reportedAt.isBefore(now.minus(FOLLOWS))
                 ? Optional.empty()
-                : found(State.WEAKENED, Fault.BEHIND, List.of(), reportedAt);
+                : found(State.DEGRADED, Fault.BEHIND, List.of(), reportedAt);
     }
 }

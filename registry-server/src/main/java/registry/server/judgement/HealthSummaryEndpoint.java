@@ -153,13 +153,13 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
         found.addAll(ClusterFindings.of(cluster.foreign(all), caller));
         Judgement judgement = new Judge(state, servers(), cutOff, now, wanted).judgement(found);
         Map<String, @Nullable Instant> times = begun;
-        judgement.findings().replaceAll(each -> each.since(times.get(key(each))));
+        judgement.problems().replaceAll(each -> each.since(times.get(key(each))));
         return judgement;
     }
 
     private static String key(Finding finding) {
-        String about = finding.name().isEmpty() ? finding.text() : finding.name();
-        return finding.subject() + " " + about + " " + finding.state();
+        String about = finding.name().isEmpty() ? finding.message() : finding.name();
+        return finding.kind() + " " + about + " " + finding.state();
     }
 
     /**
@@ -167,7 +167,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
      */
     private void noteBegun(Judgement judgement, @Nullable Instant now) {
         var times = new HashMap<String, @Nullable Instant>();
-        for (Finding each : judgement.findings()) {
+        for (Finding each : judgement.problems()) {
             times.put(key(each), begun.getOrDefault(key(each), now));
         }
         begun = times;
@@ -232,12 +232,15 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
                 noteBegun(judgement, ledSince == null ? null : now);
                 ledSince = ledSince == null ? now : ledSince;
                 // What lasts no longer than a moment is not worth a line.
-                if (judgement.text().equals(before) && !judgement.text().equals(logged)) {
-                    logged = judgement.text();
-                    log.atLevel(judgement.state() == Judgement.State.WELL ? Level.INFO : Level.WARN)
+                if (judgement.message().equals(before) && !judgement.message().equals(logged)) {
+                    logged = judgement.message();
+                    log.atLevel(
+                                    judgement.state() == Judgement.State.HEALTHY
+                                            ? Level.INFO
+                                            : Level.WARN)
                             .log("health: {}", logged);
                 }
-                before = judgement.text();
+                before = judgement.message();
             }
             ledSince = consensus.isReadyLeader() ? ledSince : null;
             if (!consensus.leaderId().isEmpty()) {

@@ -4,8 +4,8 @@ import static registry.api.Judgement.State.DOWN;
 import static registry.api.Judgement.State.FLAPPING;
 import static registry.api.Judgement.State.MAINTENANCE;
 import static registry.api.Judgement.State.UNKNOWN;
-import static registry.api.Judgement.State.WEAKENED;
-import static registry.api.Judgement.State.WELL;
+import static registry.api.Judgement.State.DEGRADED;
+import static registry.api.Judgement.State.HEALTHY;
 
 import java.time.Duration;
 import java.time.Instant;
@@ -42,7 +42,7 @@ import registry.server.state.State;
 /**
  * Judges one state of the catalogue by what a client of the services gets. A service is down when
  * no instance can be used, whatever the reason; it flaps when a check changes all the time; it is
- * weakened when some instances fail or warn. An instance counts as its worst check and that of its
+ * degraded when some instances fail or warn. An instance counts as its worst check and that of its
  * node.
  */
 final class Judge {
@@ -140,7 +140,7 @@ final class Judge {
                                     new Failing(
                                             each.node(),
                                             backend.failedPercent(),
-                                            backend.failedBy()),
+                                            backend.failingServers()),
                                     (one, other) -> one.percent() < other.percent() ? other : one));
         }
         state.table(CatalogTable.INSTANCES)
@@ -156,36 +156,37 @@ final class Judge {
      * @param others what was found beside the catalogue
      */
     Judgement judgement(List<Finding> others) {
-        List<Finding> findings = new ArrayList<>(others);
+        List<Finding> problems = new ArrayList<>(others);
         if (!servers.leader() || !servers.absent().isEmpty()) {
-            findings.add(ofServers());
+            problems.add(ofServers());
         }
         services.values().stream()
-                .filter(each -> each.state() != WELL || each.name().equalsIgnoreCase(alwaysListed))
-                .forEach(findings::add);
+                .filter(each ->
+                        each.state() != HEALTHY || each.name().equalsIgnoreCase(alwaysListed))
+                .forEach(problems::add);
         for (CompanionReport each : companions) {
             HealthCheck agent = CatalogTable.check(state, each.node(), HealthCheck.SERF_HEALTH);
             (each.runs()
                             ? each.finding(services, now)
                             : each.silence(agent, cutOff.contains(each.node()), now))
-                    .ifPresent(findings::add);
+                    .ifPresent(problems::add);
         }
         state.table(CatalogTable.NODES)
                 .rows()
-                .forEach((key, node) -> ofNode(key, node.node()).ifPresent(findings::add));
-        findings.sort(
+                .forEach((key, node) -> ofNode(key, node.node()).ifPresent(problems::add));
+        problems.sort(
                 Comparator.comparing(Finding::state)
-                        .thenComparing(Finding::subject)
+                        .thenComparing(Finding::kind)
                         .thenComparingDouble(this::usable));
         boolean complete = !state.hasHidden();
-        Judgement.State worst = findings.isEmpty() ? WELL : findings.getFirst().state();
+        Judgement.State worst = problems.isEmpty() ? HEALTHY : problems.getFirst().state();
         return new Judgement(
-                worst == WELL && !complete ? UNKNOWN : worst,
-                Wording.summary(findings, complete, services.size()),
+                worst == HEALTHY && !complete ? UNKNOWN : worst,
+                Wording.summary(problems, complete, services.size()),
                 servers.leader(),
                 complete,
                 services.size(),
-                findings);
+                problems);
     }
 
     /** The share of a service's instances that answer its clients. */
@@ -210,7 +211,7 @@ final class Judge {
                                 .filter(check -> check != null && trouble(check) != Trouble.NONE)
                                 .map(check -> cause(check, List.of()))
                                 .toList();
-        Judgement.State is = servers.leader() ? WEAKENED : DOWN;
+        Judgement.State is = servers.leader() ? DEGRADED : DOWN;
         String text = Wording.servers(servers);
         return new Finding(is, Subject.SERVERS, "", text, since, 0, 0, false, silent);
     }
@@ -284,11 +285,11 @@ final class Judge {
         Judgement.State is = state(troubles);
         Set<String> backups = is == DOWN ? backups(name) : Set.of();
         if (!backups.isEmpty()) {
-            is = WEAKENED;
+            is = DEGRADED;
         }
         Failing failed = is == DOWN ? null : failing.get(name);
         if (failed != null) {
-            is = failed.percent() < ALL_FAIL ? WEAKENED : DOWN;
+            is = failed.percent() < ALL_FAIL ? DEGRADED : DOWN;
         }
         String text =
                 failed == null
@@ -302,15 +303,15 @@ final class Judge {
                         .min(is == DOWN ? first.reversed() : first)
                         .orElse(null);
         int all = troubles.size();
-        // The findings about nodes name it.
-        boolean folded =
+        // The problems about nodes name it.
+        boolean suppressed =
                 failed == null
                         && backups.isEmpty()
                         && is != DOWN
-                        && is != WELL
+                        && is != HEALTHY
                         && causes.keySet().stream().allMatch(each -> each.serviceId().isEmpty());
         return new Finding(
-                is, Subject.SERVICE, name, text, since, healthy, all, folded, causes(causes));
+                is, Subject.SERVICE, name, text, since, healthy, all, suppressed, causes(causes));
     }
 
     private static Judgement.State state(List<Trouble> instances) {
@@ -320,12 +321,12 @@ final class Judge {
                 || instances.contains(Trouble.FLAPPING_CRITICAL)) {
             return FLAPPING;
         } else if (Collections.max(instances) == Trouble.NONE) {
-            return WELL;
+            return HEALTHY;
         }
         return instances.stream()
                         .allMatch(each -> each == Trouble.NONE || each == Trouble.MAINTENANCE)
                 ? MAINTENANCE
-                : WEAKENED;
+                : DEGRADED;
     }
 
     /** What serves a service without a usable instance, if its clients notice nothing. */
@@ -373,7 +374,7 @@ final class Judge {
                 HealthChange.firstLine(output),
                 flaps.size(),
                 instances,
-                Wording.advice(check));
+                Wording.remediation(check));
     }
 
     private boolean isDown(String service) {
@@ -390,15 +391,15 @@ final class Judge {
         Trouble trouble = trouble(worst);
         Set<String> lost = lostWith.getOrDefault(key, new TreeSet<>());
         List<String> down = lost.stream().filter(this::isDown).toList();
-        List<String> weakened = new ArrayList<>(trouble == Trouble.WARNING ? Set.of() : lost);
-        weakened.removeAll(down);
+        List<String> degraded = new ArrayList<>(trouble == Trouble.WARNING ? Set.of() : lost);
+        degraded.removeAll(down);
         Cause cause = cause(worst, List.of());
         return Optional.of(
                 new Finding(
-                        !down.isEmpty() ? DOWN : worst.isMaintenance() ? MAINTENANCE : WEAKENED,
+                        !down.isEmpty() ? DOWN : worst.isMaintenance() ? MAINTENANCE : DEGRADED,
                         Subject.NODE,
                         name,
-                        Wording.node(name, trouble, cause, down, weakened),
+                        Wording.node(name, trouble, cause, down, degraded),
                         worst.since(),
                         0,
                         0,

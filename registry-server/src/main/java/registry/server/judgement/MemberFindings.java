@@ -66,7 +66,7 @@ final class MemberFindings {
         List<String> nodes = due.stream().map(Expiry::node).toList();
         String text = Wording.certificates(authorities, nodes, valid ? first.end() : null);
         Instant since = valid ? first.due() : first.end();
-        return Finding.of(State.WEAKENED, Subject.SERVERS, "", text, since);
+        return Finding.of(State.DEGRADED, Subject.SERVERS, "", text, since);
     }
 
     /** Nothing when the member says nothing of that kind. */
@@ -101,7 +101,7 @@ final class MemberFindings {
         }
         refused.forEach((what, nodes) -> {
             String text = Wording.refused(what.getFirst(), nodes, what.getLast());
-            found.add(Finding.of(State.WEAKENED, Subject.SERVICE, "", text, null));
+            found.add(Finding.of(State.DEGRADED, Subject.SERVICE, "", text, null));
         });
         return found;
     }
@@ -118,7 +118,7 @@ final class MemberFindings {
                                 .map(fact -> each.name() + ": " + fact.getValue())
                                 .map(text ->
                                         Finding.of(
-                                                State.WEAKENED,
+                                                State.DEGRADED,
                                                 Subject.NODE,
                                                 each.name(),
                                                 text,

@@ -72,20 +72,20 @@ final class Wording {
     }
 
     /**
-     * What the worst findings have to say in one sentence.
+     * What the worst problems have to say in one sentence.
      *
-     * @param findings the worst first
+     * @param problems the worst first
      * @param complete whether the caller may see all
      */
-    static String summary(List<Finding> findings, boolean complete, int services) {
+    static String summary(List<Finding> problems, boolean complete, int services) {
         List<Finding> shown =
-                findings.stream()
-                        .filter(each -> !each.folded() && each.state() != State.WELL)
+                problems.stream()
+                        .filter(each -> !each.suppressed() && each.state() != State.HEALTHY)
                         .toList();
         if (shown.isEmpty()) {
             return !complete
                     ? "No problems in what your token can see"
-                    : services == 0 ? "No service is registered yet" : "All is well";
+                    : services == 0 ? "No service is registered yet" : "Cluster is healthy";
         }
         Finding worst = shown.getFirst();
         List<String> alike =
@@ -93,7 +93,7 @@ final class Wording {
                         .filter(each -> each.state() == worst.state() && each.instances() > 0)
                         .map(Finding::name)
                         .toList();
-        return worst.instances() == 0 ? worst.text() : are(alike, worst.state());
+        return worst.instances() == 0 ? worst.message() : are(alike, worst.state());
     }
 
     /**
@@ -125,10 +125,10 @@ final class Wording {
 
     /**
      * @param check the worst one of the node
-     * @param down services without a usable instance; {@code weakened} only have fewer
+     * @param down services without a usable instance; {@code degraded} only have fewer
      */
     static String node(
-            String name, Trouble trouble, Cause check, List<String> down, List<String> weakened) {
+            String name, Trouble trouble, Cause check, List<String> down, List<String> degraded) {
         String what =
                 switch (trouble) {
                     case UNREACHABLE -> name + " is unreachable";
@@ -143,10 +143,10 @@ final class Wording {
         if (!down.isEmpty()) {
             effects.add(are(down, State.DOWN));
         }
-        if (!weakened.isEmpty()) {
-            String have = weakened.size() == 1 ? " has" : " have";
+        if (!degraded.isEmpty()) {
+            String have = degraded.size() == 1 ? " has" : " have";
             String times = trouble == Trouble.FLAPPING ? " at times" : "";
-            effects.add(names(weakened) + have + " fewer instances" + times);
+            effects.add(names(degraded) + have + " fewer instances" + times);
         }
         return what + (effects.isEmpty() ? "" : ": " + String.join("; ", effects));
     }
@@ -182,7 +182,7 @@ final class Wording {
     }
 
     /** What to do about a check that fails; empty when that is not known. */
-    static String advice(HealthCheck check) {
+    static String remediation(HealthCheck check) {
         String id = check.checkId();
         if (id.equals(HealthCheck.SERF_HEALTH)) {
             return "if the machine runs, journalctl -u registry there says why; gone for good? registry force-leave "
@@ -245,10 +245,11 @@ final class Wording {
                         ? " (nobody has registered it)"
                         : backend.differences().stream()
                                 .limit(1)
-                                .filter(each -> !each.why().isEmpty())
+                                .filter(each -> !each.reason().isEmpty())
                                 .map(each ->
                                         " (%s is %s: %s)"
-                                                .formatted(each.server(), each.state(), each.why()))
+                                                .formatted(
+                                                        each.server(), each.state(), each.reason()))
                                 .collect(Collectors.joining());
         return service(backend) + why;
     }

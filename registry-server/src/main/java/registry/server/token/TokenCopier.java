@@ -205,7 +205,7 @@ public final class TokenCopier implements AutoCloseable {
         String text =
                 "Tokens and policies of datacenter %s are not copied: %s"
                         .formatted(primary.name(), error);
-        return List.of(Finding.of(State.WEAKENED, Subject.SERVERS, "", text, since()));
+        return List.of(Finding.of(State.DEGRADED, Subject.SERVERS, "", text, since()));
     }
 
     /** Takes over what the primary has now, whichever cluster it is. */

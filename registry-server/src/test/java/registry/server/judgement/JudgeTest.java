@@ -41,11 +41,11 @@ class JudgeTest {
             delimiter = '|',
             textBlock =
                     """
-                    | well | No service is registered yet
-                    web@a=passing web@b=passing | well | All is well
+                    | healthy | No service is registered yet
+                    web@a=passing web@b=passing | healthy | Cluster is healthy
                     web@a=critical web@b=critical | down | web is down
-                    web@a=critical web@b=passing web@c=passing | weakened | web is weakened
-                    web@a=warning | weakened | web is weakened
+                    web@a=critical web@b=passing web@c=passing | degraded | web is degraded
+                    web@a=warning | degraded | web is degraded
                     web@a=critical web@b=maintenance | down | web is down
                     web@a=maintenance web@b=maintenance | down | web is down
                     web@a=maintenance web@b=passing | maintenance | web is partly in maintenance
@@ -57,16 +57,16 @@ class JudgeTest {
                     web@a=critical db@a=critical api@b=critical api@c=passing | down | db and web are down
                     a1@n=critical a2@n=critical a3@n=critical a4@n=critical a5@n=critical a6@n=critical | down | a1, a2, a3, a4 and 2 more are down
                     web@a=passing web@b=passing db@a=passing a=critical | down | db is down
-                    web@a=passing web@b=passing a=critical | weakened | a is unreachable: web has fewer instances
+                    web@a=passing web@b=passing a=critical | degraded | a is unreachable: web has fewer instances
                     web@a=passing a=maintenance | down | web is down
-                    web@b=passing a=critical | weakened | a is unreachable
-                    consul@a=critical web@b=passing | well | All is well
+                    web@b=passing a=critical | degraded | a is unreachable
+                    consul@a=critical web@b=passing | healthy | Cluster is healthy
                     """)
     void aSite(String given, String state, String text) {
         register(given == null ? "" : given);
         Judgement judgement = judge();
         assertThat(judgement.state().word()).isEqualTo(state);
-        assertThat(judgement.text()).isEqualTo(text);
+        assertThat(judgement.message()).isEqualTo(text);
     }
 
     @BeforeEach
@@ -123,9 +123,9 @@ class JudgeTest {
     }
 
     private static List<String> texts(Judgement judgement) {
-        return judgement.findings().stream()
-                .filter(finding -> !finding.folded())
-                .map(Finding::text)
+        return judgement.problems().stream()
+                .filter(finding -> !finding.suppressed())
+                .map(Finding::message)
                 .toList();
     }
 
@@ -138,8 +138,8 @@ class JudgeTest {
                 .containsExactly(
                         "search is down: 0 of 1 instance healthy",
                         "a is unreachable: search is down; api and shop have fewer instances",
-                        "shop is weakened: 1 of 3 instances healthy",
-                        "docs is weakened: 3 of 4 instances healthy, 1 warns",
+                        "shop is degraded: 1 of 3 instances healthy",
+                        "docs is degraded: 3 of 4 instances healthy, 1 warns",
                         "zoo is partly in maintenance: 1 of 2 instances healthy, 1 in maintenance");
     }
 
@@ -149,7 +149,7 @@ class JudgeTest {
             test.deregister("{\"Node\": \"a\"}");
             register("a=passing web@a=passing");
         }
-        assertThat(judge().text()).isEqualTo("All is well");
+        assertThat(judge().message()).isEqualTo("Cluster is healthy");
     }
 
     @ParameterizedTest
@@ -163,60 +163,62 @@ class JudgeTest {
                     serfHealth | if the machine runs, journalctl -u registry there says why; gone for good? registry force-leave a
                     http | on a: curl -X PUT http://127.0.0.1:8500/v1/agent/check/run/http runs the check now
                     """)
-    void aCauseHasWhatToDo(String check, String advice) {
+    void aCauseHasWhatToDo(String check, String remediation) {
         test.registerAsAgent(
                 """
                 {"Node": "a", "Address": "x", "Checks": [{"CheckID": "%s", "Status": "critical", "Interval": "10s"}]}
                 """
                         .formatted(check));
-        assertThat(judge().findings().getFirst().causes().getFirst().advice()).isEqualTo(advice);
+        assertThat(judge().problems().getFirst().causes().getFirst().remediation())
+                .isEqualTo(remediation);
     }
 
     @Test
     void aServiceHasItsCausesAlsoWhenItIsWell() {
         register("web@a=flapping web@b=maintenance web@c=passing db@c=passing");
-        Finding web = judge().findings().getFirst();
+        Finding web = judge().problems().getFirst();
         assertThat(web.causes())
                 .extracting(cause -> cause.checkId() + " " + cause.output() + " " + cause.changes())
                 .containsExactlyInAnyOrder(
                         "check:web no 4 5", "_service_maintenance:web new disk 0");
-        assertThat(judge("service=DB").findings())
-                .extracting(Finding::text)
-                .contains("db is well: 1 of 1 instance healthy");
+        assertThat(judge("service=DB").problems())
+                .extracting(Finding::message)
+                .contains("db is healthy: 1 of 1 instance healthy");
     }
 
     @Test
     void haproxyCountsAsWhatItsCompanionReports() {
         register("web@a=passing");
-        String row = "{\"service\":\"web\",\"up\":%d,\"held\":false,\"differences\":[%s]}";
-        assertThat(haproxy("", row.formatted(1, ""))).isEqualTo("All is well");
+        String row = "{\"service\":\"web\",\"up\":%d,\"stale\":false,\"differences\":[%s]}";
+        assertThat(haproxy("", row.formatted(1, ""))).isEqualTo("Cluster is healthy");
         assertThat(haproxy("\"problem\":\"HAProxy does not answer\",", ""))
                 .isEqualTo("HAProxy on lb has a problem: HAProxy does not answer");
         assertThat(judge().state()).isEqualTo(Judgement.State.DOWN);
         haproxy("\"serving\":true,\"problem\":\"can't load the configuration\",", "");
-        assertThat(judge().state()).isEqualTo(Judgement.State.WEAKENED);
+        assertThat(judge().state()).isEqualTo(Judgement.State.DEGRADED);
         assertThat(haproxy("", row.formatted(0, "{}")))
                 .isEqualTo("HAProxy on lb has no instance of web");
         assertThat(judge().state()).isEqualTo(Judgement.State.DOWN);
-        String down = "{\"server\":\"a/web\",\"state\":\"down\",\"why\":\"can't connect\"}";
+        String down = "{\"server\":\"a/web\",\"state\":\"down\",\"reason\":\"can't connect\"}";
         assertThat(haproxy("", row.formatted(0, down)))
                 .isEqualTo("HAProxy on lb has no instance of web (a/web is down: can't connect)");
         assertThat(haproxy("", row.replace("web", "wbe").formatted(0, "")))
                 .isEqualTo("HAProxy on lb has no instance of wbe (nobody has registered it)");
-        assertThat(judge().state()).isEqualTo(Judgement.State.WEAKENED);
+        assertThat(judge().state()).isEqualTo(Judgement.State.DEGRADED);
         assertThat(haproxy("", row.formatted(1, "{}")))
                 .isEqualTo("HAProxy on lb differs from the catalogue: web");
-        String failing = "{\"service\":\"web\",\"up\":1,\"failedPercent\":%d,\"failedBy\":[%s]}";
-        assertThat(haproxy("", failing.formatted(40, ""))).isEqualTo("web is weakened");
+        String failing =
+                "{\"service\":\"web\",\"up\":1,\"failedPercent\":%d,\"failingServers\":[%s]}";
+        assertThat(haproxy("", failing.formatted(40, ""))).isEqualTo("web is degraded");
         assertThat(haproxy("", failing.formatted(100, "\"a/web\""))).isEqualTo("web is down");
         assertThat(texts(judge()))
                 .containsExactly("web is down: all requests through HAProxy on lb fail (a/web)");
-        String ends = "\"expiring\":{\"/shop.pem\":\"%s-01-01T00:00:00Z\"},";
+        String ends = "\"expiringCertificates\":{\"/shop.pem\":\"%s-01-01T00:00:00Z\"},";
         assertThat(haproxy(ends.formatted(2026), ""))
                 .isEqualTo("HAProxy on lb has an expired certificate: /shop.pem");
         assertThat(haproxy(ends.formatted(2999), ""))
                 .isEqualTo("HAProxy on lb has a certificate that expires soon: /shop.pem");
-        assertThat(haproxy("\"inStep\":false,\"reportedAt\":\"2026-01-01T00:00:00Z\",", ""))
+        assertThat(haproxy("\"inSync\":false,\"reportedAt\":\"2026-01-01T00:00:00Z\",", ""))
                 .isEqualTo("HAProxy on lb does not follow the catalogue");
     }
 
@@ -225,19 +227,19 @@ class JudgeTest {
         register("web@a=critical");
         String row =
                 """
-                {"service":"web","datacenter":%s,"backup":%s,"up":0,"held":%s,"failedPercent":%d}\
+                {"service":"web","datacenter":%s,"backup":%s,"up":0,"stale":%s,"failedPercent":%d}\
                 """;
         assertThat(haproxy("", row.formatted(null, "\"dc2\"", true, 0)))
-                .isEqualTo("web is weakened");
+                .isEqualTo("web is degraded");
         assertThat(texts(judge()))
                 .containsExactly(
-                        "web is weakened: dc2 serves its requests, 0 of 1 instance healthy");
+                        "web is degraded: dc2 serves its requests, 0 of 1 instance healthy");
         assertThat(haproxy("", row.formatted(null, "\"dc2\"", true, 100))).isEqualTo("web is down");
         assertThat(haproxy("", row.formatted(null, null, true, 0))).isEqualTo("web is down");
         register("web@a=passing");
         assertThat(haproxy("", row.formatted("\"dc2\"", null, false, 0)))
                 .isEqualTo("HAProxy on lb has no instance of web in dc2");
-        assertThat(judge().state()).isEqualTo(Judgement.State.WEAKENED);
+        assertThat(judge().state()).isEqualTo(Judgement.State.DEGRADED);
     }
 
     private String haproxy(String problem, String services) {
@@ -253,7 +255,7 @@ class JudgeTest {
                         0,
                         0,
                         session));
-        return judge().text();
+        return judge().message();
     }
 
     /** HAProxy goes on without its companion, but not without its machine. */
@@ -262,14 +264,14 @@ class JudgeTest {
             delimiter = '|',
             textBlock =
                     """
-                    passing  | 60 |        | 80000 |                     | weakened | no longer reports
-                    passing  | 60 |        | 90000 |                     | well     |
-                    passing  | 20 |        | 60    |                     | well     |
+                    passing  | 60 |        | 80000 |                     | degraded | no longer reports
+                    passing  | 60 |        | 90000 |                     | healthy   |
+                    passing  | 20 |        | 60    |                     | healthy   |
                     passing  | 60 |        | 60    | "problem":"frozen","problemSince":"2026-01-01T00:00:00Z", | down     | has a problem: frozen
                     critical | 60 | silent | 60    |                     | down     | is cut off
-                    critical | 60 | ended  | 60    |                     | weakened | no longer reports
-                             |    |        | 60    |                     | well     |
-                             |    |        | 120   |                     | weakened | no longer reports
+                    critical | 60 | ended  | 60    |                     | degraded | no longer reports
+                             |    |        | 60    |                     | healthy   |
+                             |    |        | 120   |                     | degraded | no longer reports
                     """)
     void aCompanionDoesNotReport(
             String agent,
@@ -296,14 +298,14 @@ class JudgeTest {
         }
         test.put("registry-haproxy/lb/x", report);
         List<Finding> found =
-                judge().findings().stream()
-                        .filter(each -> each.subject() == Judgement.Subject.HAPROXY)
+                judge().problems().stream()
+                        .filter(each -> each.kind() == Judgement.Subject.HAPROXY)
                         .toList();
         if (text == null) {
             assertThat(found).isEmpty();
         } else {
             assertThat(found.getFirst().state().word()).isEqualTo(state);
-            assertThat(found.getFirst().text()).startsWith("HAProxy on lb " + text);
+            assertThat(found.getFirst().message()).startsWith("HAProxy on lb " + text);
             assertThat(found.getFirst().since()).isNotNull();
         }
     }
@@ -311,7 +313,7 @@ class JudgeTest {
     @Test
     void whatIsNoReportSaysNothing() {
         test.put("registry-haproxy/lb/x", "not JSON");
-        assertThat(judge().text()).isEqualTo("No service is registered yet");
+        assertThat(judge().message()).isEqualTo("No service is registered yet");
     }
 
     @ParameterizedTest
@@ -344,7 +346,7 @@ class JudgeTest {
         var servers = new Judge.Servers(leader, count, absent, closed);
         Judgement judgement =
                 new Judge(State.empty(), servers, Set.of(), Instant.now(), "").judgement(List.of());
-        assertThat(judgement.text()).isEqualTo(text);
+        assertThat(judgement.message()).isEqualTo(text);
         assertThat(judgement.leader()).isEqualTo(leader);
     }
 }

@@ -29,12 +29,13 @@ class MemberFindingsTest {
             String valid, Instant before, Instant due) {
         var members = new FakeMembers();
         members.put("n1", "10.0.0.1", 0, State.ALIVE, "", Map.of(Members.AUTHORITY, valid));
-        assertThat(findings(members, before)).isEmpty();
-        assertThat(findings(members, due))
+        assertThat(problems(members, before)).isEmpty();
+        assertThat(problems(members, due))
                 .singleElement()
                 .satisfies(finding -> {
                     assertThat(finding.since()).isEqualTo(due);
-                    assertThat(finding.text()).startsWith("The certificate authorities of n1 exp");
+                    assertThat(finding.message())
+                            .startsWith("The certificate authorities of n1 exp");
                 });
     }
 
@@ -51,8 +52,8 @@ class MemberFindingsTest {
         assertThat(textsAt(members, "2026-12-24T00:00:00Z"))
                 .containsExactly(
                         "The certificates of n2 and n1 expire on 2026-12-30 at 12:00 UTC: write new ones in their place, and run \"registry reload\" there");
-        assertThat(findings(members, Instant.parse("2026-12-31T00:00:00Z")))
-                .extracting(finding -> finding.text().replaceFirst(": .*", ""), Finding::since)
+        assertThat(problems(members, Instant.parse("2026-12-31T00:00:00Z")))
+                .extracting(finding -> finding.message().replaceFirst(": .*", ""), Finding::since)
                 .containsExactly(
                         tuple(
                                 "The certificates of n2 have expired",
@@ -89,10 +90,10 @@ class MemberFindingsTest {
     }
 
     private static List<String> textsAt(FakeMembers members, String now) {
-        return findings(members, Instant.parse(now)).stream().map(Finding::text).toList();
+        return problems(members, Instant.parse(now)).stream().map(Finding::message).toList();
     }
 
-    private static List<Finding> findings(FakeMembers members, Instant now) {
+    private static List<Finding> problems(FakeMembers members, Instant now) {
         return MemberFindings.of(members.all(), Authorizer.ALLOW_ALL, now);
     }
 }

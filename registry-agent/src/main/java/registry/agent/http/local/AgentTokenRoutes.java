@@ -25,7 +25,7 @@ import registry.server.rpc.ServerRequest;
 record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
     void addTo(RouteTable.Builder table) {
         table.with(Need.write(Resource.AGENT)).add("PUT", "/v1/agent/token/", this::set);
-        table.with(Need.SERVERS).add("GET", "/v1/acl/refused", this::refused);
+        table.with(Need.SERVERS).add("GET", "/v1/acl/denials", this::denials);
     }
 
     private byte[] ask(String method) throws InterruptedException {
@@ -52,7 +52,7 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
     }
 
     /** What the servers' leader has refused or would have, and this agent itself. */
-    private Answer refused(Request request) throws InterruptedException {
+    private Answer denials(Request request) throws InterruptedException {
         var all = new LinkedHashMap<List<String>, Refusal>();
         Stream.concat(
                         Stream.of(Json.read(ask(ServerRequest.ACL_REFUSALS), Refusal[].class)),
