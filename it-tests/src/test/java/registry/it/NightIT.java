@@ -169,7 +169,7 @@ final class NightIT {
     @Test
     void aBackendAnswersWithAnErrorOrHangs() throws Exception {
         trouble = "remaining connection slots are reserved";
-        notice("shop is degraded", WARNING, "1 of 2 instances healthy", trouble);
+        notice("shop is degraded", WARNING, "1 of 2 instances passing", trouble);
         trouble = "";
         browser.awaitText("h1", "Cluster is healthy");
         browser.awaitText(".change", "recovered after");
@@ -188,7 +188,7 @@ final class NightIT {
                 "kernel update",
                 "-disable -service=shop-2");
         trouble = "out of memory";
-        notice("shop is down", CRITICAL, "0 of 2 instances healthy, 1 in maintenance", trouble);
+        notice("shop is down", CRITICAL, "0 of 2 instances passing, 1 in maintenance", trouble);
         trouble = "";
         maintain(here, "shop-1", true);
         notice("shop is down", CRITICAL, "2 in maintenance");
@@ -210,7 +210,7 @@ final class NightIT {
             put(here, "/v1/agent/check/fail/nerves?note=503", "");
             put(here, "/v1/agent/check/pass/nerves", "");
         }
-        notice("nervous flaps", WARNING, "changes in a minute");
+        notice("nervous is flapping", WARNING, "changes in a minute");
         put(here, "/v1/agent/service/deregister/nervous", "");
     }
 
@@ -220,8 +220,8 @@ final class NightIT {
         notice(
                 "zoo is down",
                 CRITICAL,
-                "c2 is unreachable: zoo is down; shop has fewer instances",
-                "gone for good? registry force-leave c2");
+                "c2 is unreachable: zoo is down; shop has fewer healthy instances",
+                "To remove the node permanently: registry force-leave c2");
         other.restart();
     }
 
@@ -238,7 +238,7 @@ final class NightIT {
         browser.awaitText("h1", "Cluster is healthy");
         assertThat(here.cli("session", "list").out()).contains(session, "registry-haproxy/lb/x");
         assertThat(here.cli("session", "destroy", session).exit()).isZero();
-        notice("HAProxy on lb no longer reports", WARNING);
+        notice("HAProxy on lb may be out of date", WARNING);
         assertThat(here.cli("kv", "delete", "registry-haproxy/lb/x").exit()).isZero();
     }
 
@@ -255,7 +255,7 @@ final class NightIT {
         notice(
                 leader.name() + " is unreachable",
                 WARNING,
-                "if one more server fails, nothing can be changed");
+                "one more failure will cause a loss of quorum");
         leader.restart();
     }
 
@@ -264,17 +264,17 @@ final class NightIT {
         List<Node> dead = cluster.servers().subList(0, 2);
         dead.forEach(Node::kill);
         notice(
-                "The servers have no leader",
+                "The cluster has no leader",
                 CRITICAL,
-                "1 of 3 answers, 2 are needed. s1 and s2 are unreachable");
+                "1 of 3 servers is available, but a quorum requires 2. Servers s1 and s2 are unreachable");
         // What was known is still there, in a new tab as well.
         browser.open(here.client().agent() + "/ui/#/services");
         browser.awaitText("td.main", "search");
-        browser.awaitText("[role=alert]", "The servers have no leader");
+        browser.awaitText("[role=alert]", "The cluster has no leader");
         assertThat(here.cli("why", "search").all()).contains("no leader", "search is healthy");
         await().atMost(PATIENCE)
                 .until(() ->
-                        cluster.node("s3").agent().log().contains("The servers have no leader"));
+                        cluster.node("s3").agent().log().contains("The cluster has no leader"));
         cluster.restart(dead);
     }
 
@@ -296,18 +296,18 @@ final class NightIT {
                         .with("service", Map.of("name", "web"))
                         .start()) {
             browser.open("http://" + guarded.http() + "/ui/");
-            browser.awaitText("h1", "No problems in what your token can see");
+            browser.awaitText("h1", "No problems found in the resources that your token can read");
             Launcher.Result blind = guarded.cli("status");
             assertThat(blind.exit()).isEqualTo(UNKNOWN);
             assertThat(guarded.cli("members").err()).contains("set CONSUL_HTTP_TOKEN");
             browser.tabTo(".banner input");
             browser.type("root");
             browser.press("Enter");
-            browser.awaitText("h1", "web on n1 can't register");
+            browser.awaitText("h1", "Failed to register service web on n1");
             await().atMost(PATIENCE)
                     .untilAsserted(() ->
                             assertThat(guarded.cli("status", "-token=root").all())
-                                    .contains("can't register: access control refuses it"));
+                                    .contains("web on n1: permission denied"));
         }
     }
 }

@@ -9,90 +9,94 @@ import registry.api.HealthCheck;
 import registry.api.json.Json;
 
 /**
- * Why a service is not healthy, in a few lines of text. The first ones are those of {@code registry
- * status}.
+ * Builds the output of {@code registry why}: the problems of one service as {@code registry status}
+ * shows them, related recent changes, and the status of the service in each HAProxy.
  *
- * @param service its name
- * @param judgement what {@code /v1/health/summary} answers
- * @param changes the last changes of the service, newest first
- * @param all the last changes on all nodes, newest first
- * @param reports what the companions of HAProxy tell, see docs/haproxy.md
- * @param text has the sentences
+ * @param service the name of the service
+ * @param summary the response of {@code /v1/health/summary?service=NAME}
+ * @param serviceChanges the health history of the service, newest first
+ * @param allChanges the health history of all nodes, newest first
+ * @param reports the current status reports of registry-haproxy
  */
 record Diagnosis(
         String service,
-        JsonNode judgement,
-        JsonNode changes,
-        JsonNode all,
+        JsonNode summary,
+        JsonNode serviceChanges,
+        JsonNode allChanges,
         List<JsonNode> reports,
-        HealthText text) {
-    private static final int MOST_BEFORE = 3;
-    private static final Duration BEFORE = Duration.ofMinutes(10);
+        HealthText formatter) {
+    private static final int MAX_EARLIER_CHANGES = 3;
+    private static final Duration EARLIER_CHANGES_WINDOW = Duration.ofMinutes(10);
 
     List<String> lines() {
         var lines = new ArrayList<String>();
-        JsonNode finding = Json.mapper().missingNode();
-        for (JsonNode each : judgement.path("Problems")) {
-            boolean own =
-                    each.path("Kind").asText().equals("service")
-                            && each.path("Name").asText().equalsIgnoreCase(service);
-            finding = own ? each : finding;
-            if (own || isOfHaproxy(each)) {
-                lines.addAll(text.of(each));
+        JsonNode serviceProblem = Json.mapper().missingNode();
+        for (JsonNode problem : summary.path("Problems")) {
+            boolean isServiceProblem =
+                    problem.path("Kind").asText().equals("service")
+                            && problem.path("Name").asText().equalsIgnoreCase(service);
+            serviceProblem = isServiceProblem ? problem : serviceProblem;
+            if (isServiceProblem || isRelevantHaproxyProblem(problem)) {
+                lines.addAll(formatter.problem(problem));
             }
         }
-        JsonNode causes = finding.path("Causes");
-        if (finding.isMissingNode()) {
-            lines.addFirst(service + ": " + noInstance());
+        JsonNode causes = serviceProblem.path("Causes");
+        if (serviceProblem.isMissingNode()) {
+            lines.addFirst(service + ": " + noInstancesMessage());
         }
         if (!causes.isEmpty()) {
-            lines.addAll(justBefore(causes.get(0)));
-        } else if (!finding.isMissingNode() && !changes.isEmpty()) {
-            lines.add("  last change: " + text.change(changes.get(0)));
+            lines.addAll(earlierChanges(causes.get(0)));
+        } else if (!serviceProblem.isMissingNode() && !serviceChanges.isEmpty()) {
+            lines.add("  last change: " + formatter.change(serviceChanges.get(0)));
         }
         for (JsonNode report : reports) {
             report.path("services")
                     .valueStream()
-                    .filter(row -> row.path("service").asText().equalsIgnoreCase(service))
+                    .filter(backend -> backend.path("service").asText().equalsIgnoreCase(service))
                     .limit(1)
-                    .forEach(row -> lines.add("  " + HealthText.haproxy(report, row)));
+                    .forEach(backend -> lines.add("  " + HealthText.haproxy(report, backend)));
         }
         return lines.stream().map(line -> Terminal.printable(line, "")).toList();
     }
 
-    private String noInstance() {
-        if (!judgement.path("Complete").asBoolean()) {
-            return "no instance that your token may see";
+    private String noInstancesMessage() {
+        if (!summary.path("Complete").asBoolean()) {
+            return "no instances found; your token may lack permission to read them";
         }
-        return changes.isEmpty()
-                ? "no instance is registered, and none is known to have been"
-                : "no instance is registered; last change: " + text.change(changes.get(0));
+        return serviceChanges.isEmpty()
+                ? "no instances are registered, and the health history has no record of this service"
+                : "no instances are registered; last change: "
+                        + formatter.change(serviceChanges.get(0));
     }
 
-    /** Whether a finding is about an HAProxy that has the service, and not about other services. */
-    private boolean isOfHaproxy(JsonNode finding) {
-        String text = finding.path("Message").asText();
-        return finding.path("Kind").asText().equals("haproxy")
-                && (text.contains(service) || !text.matches(".* (instance of|catalogue:) .*"));
+    /** Returns whether a problem affects an HAProxy as a whole or mentions this service. */
+    private boolean isRelevantHaproxyProblem(JsonNode problem) {
+        String message = problem.path("Message").asText();
+        return problem.path("Kind").asText().equals("haproxy")
+                && (message.contains(service) || !message.matches(".* (instance of|catalog:) .*"));
     }
 
-    /** What got worse on the node shortly before. */
-    private List<String> justBefore(JsonNode cause) {
+    /**
+     * Returns the other changes on the node of a cause shortly before it started, except
+     * recoveries.
+     */
+    private List<String> earlierChanges(JsonNode cause) {
         String since = cause.path("Since").asText("");
         if (since.isEmpty()) {
             return List.of();
         }
-        String from = Instant.parse(since).minus(BEFORE).toString();
+        String from = Instant.parse(since).minus(EARLIER_CHANGES_WINDOW).toString();
         String node = cause.path("Node").asText();
-        return all.valueStream()
+        return allChanges
+                .valueStream()
                 .filter(change -> change.path("Node").asText().equals(node))
                 .filter(change -> change.path("Time").asText().compareTo(since) <= 0)
                 .filter(change -> change.path("Time").asText().compareTo(from) > 0)
                 .filter(change -> !change.path("To").asText().equals(HealthCheck.PASSING))
                 .filter(change ->
                         !change.path("CheckID").asText().equals(cause.path("CheckID").asText()))
-                .limit(MOST_BEFORE)
-                .map(change -> "  before on " + node + ": " + text.change(change))
+                .limit(MAX_EARLIER_CHANGES)
+                .map(change -> "  earlier change: " + formatter.change(change))
                 .toList();
     }
 }

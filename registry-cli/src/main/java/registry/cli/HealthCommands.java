@@ -11,41 +11,47 @@ import registry.api.client.RegistryClient.Answer;
 import registry.api.client.UrlQuery;
 import registry.api.json.Json;
 
-/** Commands that say what is wrong, since when and why. Consul has none of them. */
+/**
+ * The {@code status}, {@code why} and {@code checks history} commands, which Consul does not have.
+ */
 final class HealthCommands {
-    private static final String SUMMARY = "/v1/health/summary";
-    private static final String HISTORY = "/v1/health/history";
-    private static final String WHY_FAILED = "Error asking for the health of the service";
+    private static final String SUMMARY_PATH = "/v1/health/summary";
+    private static final String HISTORY_PATH = "/v1/health/history";
+    private static final String WHY_ERROR = "Error querying service health";
 
-    /** An agent that takes longer does not answer. */
-    private static final Duration PATIENCE = Duration.ofSeconds(5);
+    private static final Duration STATUS_TIMEOUT = Duration.ofSeconds(5);
 
-    /** As plugins of Nagios and Icinga end. */
+    // Exit codes of "registry status", as defined for Nagios and Icinga plugins.
     private static final int WARNING = 1;
-
     private static final int CRITICAL = 2;
     private static final int UNKNOWN = 3;
 
     private HealthCommands() {}
 
-    /** How the cluster is, with an exit code for monitoring. */
+    /** Prints the health summary and exits with a code for monitoring systems. */
     static void status(Flags flags, Terminal terminal, AgentConnection agent) {
-        String trouble = "Error asking for the state of the cluster";
-        JsonNode judgement;
+        String errorPrefix = "Error querying cluster health";
+        JsonNode summary;
         try {
-            Answer answer =
-                    agent.send(trouble, "GET", SUMMARY, new UrlQuery(), new byte[0], PATIENCE);
-            judgement = PlainJson.read(agent.ok(trouble, answer).body());
+            Answer response =
+                    agent.send(
+                            errorPrefix,
+                            "GET",
+                            SUMMARY_PATH,
+                            new UrlQuery(),
+                            new byte[0],
+                            STATUS_TIMEOUT);
+            summary = PlainJson.read(agent.ok(errorPrefix, response).body());
         } catch (Failure e) {
             throw new Failure(e.text(), UNKNOWN);
         }
         if (flags.isJson()) {
-            terminal.sayJson(judgement);
+            terminal.sayJson(summary);
         } else {
-            new HealthText(ZonedDateTime.now()).lines(judgement).forEach(terminal::say);
+            new HealthText(ZonedDateTime.now()).lines(summary).forEach(terminal::say);
         }
         int code =
-                switch (judgement.path("State").asText()) {
+                switch (summary.path("State").asText()) {
                     case "healthy" -> 0;
                     case "degraded", "maintenance", "flapping" -> WARNING;
                     case "down" -> CRITICAL;
@@ -56,62 +62,66 @@ final class HealthCommands {
         }
     }
 
-    /** Which instances of a service are out. */
+    /**
+     * Explains the health of a service. Without an argument, this is the same as {@link #status}.
+     */
     static void why(Flags flags, Terminal terminal, AgentConnection agent) {
         String service = flags.argument();
         if (service.isEmpty()) {
             status(flags, terminal, agent);
             return;
         }
-        JsonNode judgement =
-                agent.getJson(WHY_FAILED, SUMMARY, new UrlQuery().add("service", service));
-        if (!judgement.path("Leader").asBoolean()) {
+        JsonNode summary =
+                agent.getJson(WHY_ERROR, SUMMARY_PATH, new UrlQuery().add("service", service));
+        if (!summary.path("Leader").asBoolean()) {
             terminal.complain(
-                    judgement.path("Message").asText() + "\nThis is the last known state:");
+                    summary.path("Message").asText() + "\n" + HealthText.LAST_KNOWN_STATE);
         }
-        JsonNode all = optional(agent, HISTORY, new UrlQuery().add("limit", "1000"));
+        JsonNode allChanges = getOrEmpty(agent, HISTORY_PATH, new UrlQuery().add("limit", "1000"));
         JsonNode changes =
-                optional(
+                getOrEmpty(
                         agent,
-                        HISTORY,
+                        HISTORY_PATH,
                         new UrlQuery().add("limit", "1000").add("service", service));
         List<JsonNode> reports = new ArrayList<>();
-        var below = new UrlQuery().add("recurse", "");
-        for (JsonNode key : optional(agent, "/v1/kv/registry-haproxy/", below)) {
+        var recurse = new UrlQuery().add("recurse", "");
+        for (JsonNode key : getOrEmpty(agent, "/v1/kv/registry-haproxy/", recurse)) {
             try {
                 if (key.has("Session")) {
                     reports.add(Json.tree(KvCommands.value(key)));
                 }
-            } catch (UncheckedIOException notWrittenByACompanion) {
-                // Nothing is known of it.
+            } catch (UncheckedIOException notAReport) {
+                // Any client can write keys under the prefix, so ignore values that are not JSON.
             }
         }
         var text = new HealthText(ZonedDateTime.now());
-        new Diagnosis(service, judgement, changes, all, reports, text)
+        new Diagnosis(service, summary, changes, allChanges, reports, text)
                 .lines()
                 .forEach(terminal::say);
     }
 
-    /** What the token may not see is missing in the answer. */
-    private static JsonNode optional(AgentConnection agent, String path, UrlQuery query) {
-        Answer answer = agent.send(WHY_FAILED, "GET", path, query.add("stale", ""), new byte[0]);
-        return answer.status() == 200 ? Json.tree(answer.body()) : Json.mapper().createArrayNode();
+    /** Performs a stale read of optional data. Returns an empty array unless the status is 200. */
+    private static JsonNode getOrEmpty(AgentConnection agent, String path, UrlQuery query) {
+        Answer response = agent.send(WHY_ERROR, "GET", path, query.add("stale", ""), new byte[0]);
+        return response.status() == 200
+                ? Json.tree(response.body())
+                : Json.mapper().createArrayNode();
     }
 
-    /** When a check changed, and why. */
+    /** Prints the status changes of a check, oldest first. */
     static void history(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.arguments().size() != 1) {
             throw Failure.misuse("A single check ID must be specified.");
         }
         String id = flags.argument();
-        String trouble = "Error reading the history of check \"%s\"".formatted(id);
+        String errorPrefix = "Error reading the history of check \"%s\"".formatted(id);
         var query = new UrlQuery().add("check", id).addGiven("node", flags.get("node"));
         List<JsonNode> changes =
-                agent.getJson(trouble, HISTORY, query).valueStream().toList().reversed();
+                agent.getJson(errorPrefix, HISTORY_PATH, query).valueStream().toList().reversed();
         if (flags.isJson()) {
             terminal.sayJson(changes);
         } else if (changes.isEmpty()) {
-            terminal.complain("No change of check \"%s\" is known.".formatted(id));
+            terminal.complain("No status changes are recorded for check \"%s\".".formatted(id));
         } else {
             var columns = List.of("Time", "Node", "From", "To", "Output");
             var table = new TextTable(2).row(columns);

@@ -12,154 +12,167 @@ import java.util.stream.Stream;
 import registry.api.HealthCheck;
 
 /**
- * What {@code /v1/health/summary} answers, in words.
+ * Formats the health summary, the health history and HAProxy status reports for the terminal.
  *
- * @param now the wall clock, in the time zone of the user
+ * @param now the current time in the user's time zone
  */
 record HealthText(ZonedDateTime now) {
-    private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("HH:mm:ss");
-    private static final DateTimeFormatter DAY = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm");
+    static final String LAST_KNOWN_STATE =
+            "The following is the last known state and may be out of date.";
 
-    /** The sentence on top, then each finding with its causes, the worst first. */
-    List<String> lines(JsonNode judgement) {
+    private static final int MAX_INSTANCE_IDS = 5;
+    private static final String SINCE = " (since %s, %s ago)";
+    private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("HH:mm:ss");
+    private static final DateTimeFormatter DATE_TIME =
+            DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm");
+
+    /**
+     * Returns the output of {@code registry status}: the headline, followed by each problem that is
+     * not suppressed. A problem whose message is the headline replaces the headline.
+     */
+    List<String> lines(JsonNode summary) {
         var lines = new ArrayList<String>();
-        String top = judgement.path("Message").asText();
-        lines.add(top);
-        if (!judgement.path("Leader").asBoolean()) {
-            lines.add("What follows is the last known state.");
+        String headline = summary.path("Message").asText();
+        lines.add(headline);
+        if (!summary.path("Leader").asBoolean()) {
+            lines.add(LAST_KNOWN_STATE);
         }
-        for (JsonNode finding : judgement.path("Problems")) {
-            if (finding.path("Suppressed").asBoolean()) {
+        for (JsonNode problem : summary.path("Problems")) {
+            if (problem.path("Suppressed").asBoolean()) {
                 continue;
             }
-            if (finding.path("Message").asText().equals(top)) {
+            if (problem.path("Message").asText().equals(headline)) {
                 lines.removeFirst();
-                lines.addAll(0, of(finding));
+                lines.addAll(0, problem(problem));
             } else {
                 lines.add("");
-                lines.addAll(of(finding));
+                lines.addAll(problem(problem));
             }
         }
         return lines.stream().map(line -> Terminal.printable(line, "")).toList();
     }
 
-    /** A finding with its causes, and what to do about the first one. */
-    List<String> of(JsonNode finding) {
+    /** Returns the message of a problem, its causes, and the remediation for the first cause. */
+    List<String> problem(JsonNode problem) {
         var lines = new ArrayList<String>();
-        lines.add(
-                finding.path("Message").asText()
-                        + when(" (since %s, %s ago)", finding.path("Since")));
-        finding.path("Causes").forEach(cause -> lines.add("  " + sentence(cause)));
-        String advice = finding.path("Causes").path(0).path("Remediation").asText("");
-        if (!advice.isEmpty()) {
-            lines.add("  " + advice);
+        lines.add(problem.path("Message").asText() + formatTime(SINCE, problem.path("Since")));
+        problem.path("Causes").forEach(cause -> lines.add("  " + cause(cause)));
+        String remediation = problem.path("Causes").path(0).path("Remediation").asText("");
+        if (!remediation.isEmpty()) {
+            lines.add("  " + remediation);
         }
         return lines;
     }
 
-    /** What a check does to instances. */
-    private String sentence(JsonNode cause) {
-        String id = cause.path("CheckID").asText();
+    /** Returns a line such as "web-2 on n2: check http is critical (since …): timeout". */
+    private String cause(JsonNode cause) {
+        String checkId = cause.path("CheckID").asText();
         String node = cause.path("Node").asText();
-        String ids =
+        String instanceIds =
                 cause.path("Instances")
                         .valueStream()
-                        .limit(5)
+                        .limit(MAX_INSTANCE_IDS)
                         .map(JsonNode::asText)
                         .collect(Collectors.joining(", "));
-        String on = ids.isEmpty() ? node : ids + " on " + node;
-        String since = when(" since %s (%s ago)", cause.path("Since"));
+        String subject = instanceIds.isEmpty() ? node : instanceIds + " on " + node;
+        String since = formatTime(SINCE, cause.path("Since"));
         String output = cause.path("Output").asText();
-        if (id.equals(HealthCheck.SERF_HEALTH)) {
-            return "the agent of node %s is not reachable%s%s"
-                    .formatted(node, since, behind(": ", ids));
-        }
-        if (HealthCheck.isMaintenance(id)) {
-            return on + " is in maintenance" + since + ": " + output;
-        }
         String status = cause.path("Status").asText();
-        boolean passes = status.equals(HealthCheck.PASSING);
+        boolean isPassing = status.equals(HealthCheck.PASSING);
+        if (checkId.equals(HealthCheck.SERF_HEALTH) && !isPassing) {
+            return subject + ": the agent is unreachable" + since;
+        }
+        if (HealthCheck.isMaintenance(checkId)) {
+            return subject + ": in maintenance" + since + withPrefix(": ", output);
+        }
         int changes = cause.path("Changes").asInt();
-        String flaps = (passes ? " but" : " and") + " flaps, " + changes + " changes in a minute";
-        return on
-                + (passes ? " passes" : " is " + status + since)
-                + (changes == 0 ? "" : flaps)
-                + (": check " + id)
-                + (output.isEmpty() ? ", without output yet" : ": " + output);
+        String flapping =
+                " %s flapping (%d status changes in a minute)"
+                        .formatted(isPassing ? "but" : "and", changes);
+        return "%s: check %s is %s".formatted(subject, checkId, status)
+                + (isPassing ? "" : since)
+                + (changes == 0 ? "" : flapping)
+                + (output.isEmpty() ? ", no output" : ": " + output);
     }
 
-    /** A change of the history, as in {@code "check http became critical on n2 at …"}. */
+    /** Formats a health history entry, such as "check http changed to critical on n2 at …". */
     String change(JsonNode change) {
-        String check = change.path("CheckID").asText();
+        String checkId = change.path("CheckID").asText();
         String to = change.path("To").asText();
-        String output = change.path("Output").asText();
-        String what =
-                check.isEmpty()
+        String event =
+                checkId.isEmpty()
                         ? change.path("ServiceID").asText()
                                 + (to.isEmpty() ? " was deregistered" : " was registered")
-                        : "check " + check + (to.isEmpty() ? " was removed" : " became " + to);
-        return what
+                        : "check "
+                                + checkId
+                                + (to.isEmpty() ? " was removed" : " changed to " + to);
+        return event
                 + (" on " + change.path("Node").asText())
-                + when(" at %s (%s ago)", change.path("Time"))
-                + behind(": ", output);
+                + formatTime(" at %s (%s ago)", change.path("Time"))
+                + withPrefix(": ", change.path("Output").asText());
     }
 
     /**
-     * What an HAProxy does with a service.
+     * Formats the status of one HAProxy backend.
      *
-     * @param report of its companion, see docs/haproxy.md
-     * @param row the service in it
+     * @param report a status report of registry-haproxy
+     * @param backend an element of the report's {@code services}
      */
-    static String haproxy(JsonNode report, JsonNode row) {
+    static String haproxy(JsonNode report, JsonNode backend) {
         var parts = new ArrayList<String>();
-        String followed =
-                report.path("inSync").asBoolean() ? "has followed" : "has not followed yet";
+        String sync = report.path("inSync").asBoolean() ? "in sync" : "not in sync";
         String counts =
                 Stream.of("up", "down", "drained")
-                        .map(state -> row.path(state).asInt() + " " + state)
+                        .map(state -> backend.path(state).asInt() + " " + state)
                         .collect(Collectors.joining(", "));
-        parts.add("HAProxy on " + report.path("node").asText() + " " + followed + ": " + counts);
-        if (row.path("stale").asBoolean()) {
-            parts.add("it keeps the last instances that were known");
+        parts.add("HAProxy on %s is %s: %s".formatted(report.path("node").asText(), sync, counts));
+        if (backend.path("stale").asBoolean()) {
+            parts.add("serving the last known instances");
         }
-        if (row.path("failedPercent").asInt() > 0) {
-            parts.add("requests fail: " + row.path("failedPercent") + " %");
+        if (backend.path("failedPercent").asInt() > 0) {
+            parts.add(backend.path("failedPercent") + "% of requests are failing");
         }
-        for (JsonNode one : row.path("differences")) {
-            String said =
-                    switch (one.path("state").asText()) {
-                        case "down" -> "HAProxy finds %s%s down";
-                        case "missing" -> "HAProxy does not serve %s%s yet";
-                        case "extra" -> "HAProxy still serves %s%s";
-                        default -> "HAProxy leaves out %s%s";
+        for (JsonNode difference : backend.path("differences")) {
+            String state =
+                    switch (difference.path("state").asText()) {
+                        case "down" -> " is down in HAProxy";
+                        case "missing" -> " has not been added to HAProxy yet";
+                        case "extra" -> " has not been removed from HAProxy yet";
+                        default -> " was skipped";
                     };
-            String address = behind(" ", one.path("address").asText());
-            String why = behind(": ", one.path("reason").asText());
-            parts.add(said.formatted(one.path("server").asText(), address) + why);
+            parts.add(
+                    difference.path("server").asText()
+                            + withPrefix(" at ", difference.path("address").asText())
+                            + state
+                            + withPrefix(": ", difference.path("reason").asText()));
         }
         return String.join("; ", parts);
     }
 
-    private static String behind(String mark, String text) {
-        return text.isEmpty() ? "" : mark + text;
+    /** Returns the prefix followed by the text, or "" if the text is empty. */
+    private static String withPrefix(String prefix, String text) {
+        return text.isEmpty() ? "" : prefix + text;
     }
 
-    /** Fills in the time and how long ago that is; empty when the time is not known. */
-    private String when(String form, JsonNode time) {
+    /** Fills a format with a local time and its age. Returns "" if the time is missing or null. */
+    private String formatTime(String format, JsonNode time) {
         if (time.asText("").isEmpty()) {
             return "";
         }
-        Instant moment = Instant.parse(time.asText());
-        Duration age = Duration.between(moment, now.toInstant());
-        String ago =
-                age.toHours() > 48
-                        ? age.toDays() + "d"
-                        : age.toHours() > 0
-                                ? age.toHours() + "h"
-                                : age.toMinutes() > 0
-                                        ? age.toMinutes() + "m"
-                                        : Math.max(0, age.toSeconds()) + "s";
-        DateTimeFormatter clock = age.toHours() < 12 ? TIME : DAY;
-        return form.formatted(clock.format(moment.atZone(now.getZone())), ago);
+        Instant instant = Instant.parse(time.asText());
+        Duration age = Duration.between(instant, now.toInstant());
+        DateTimeFormatter formatter = age.toHours() < 12 ? TIME : DATE_TIME;
+        return format.formatted(formatter.format(instant.atZone(now.getZone())), formatAge(age));
+    }
+
+    private static String formatAge(Duration age) {
+        if (age.toHours() > 48) {
+            return age.toDays() + "d";
+        } else if (age.toHours() > 0) {
+            return age.toHours() + "h";
+        } else if (age.toMinutes() > 0) {
+            return age.toMinutes() + "m";
+        }
+        return Math.max(0, age.toSeconds()) + "s";
     }
 }

@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
 
-/** The first line names the cause, whatever it is. */
+/** Tests the output of {@code registry why}. */
 class DiagnosisTest {
     private static final Instant NOW = Instant.parse("2026-12-22T02:55:10Z");
     private static final String SINCE = "2026-12-22T02:51:04.123Z";
@@ -38,18 +38,18 @@ class DiagnosisTest {
                                 .collect(Collectors.joining(",")));
     }
 
-    /** What the servers say about web. */
+    /** Returns a health summary with one entry for the service web. */
     private static JsonNode web(int healthy, int instances, String... causes) {
-        return judgement(
+        return summary(
                 """
                 {"Kind":"service","Name":"web","Message":"web: %d of %d healthy","Since":"%s","Causes":[%s]}\
                 """
                         .formatted(healthy, instances, SINCE, String.join(",", causes)));
     }
 
-    private static JsonNode judgement(String findings) {
+    private static JsonNode summary(String problems) {
         return Json.tree(
-                ("{\"Leader\":true,\"Complete\":true,\"Problems\":[" + findings + "]}")
+                ("{\"Leader\":true,\"Complete\":true,\"Problems\":[" + problems + "]}")
                         .getBytes(UTF_8));
     }
 
@@ -66,10 +66,10 @@ class DiagnosisTest {
                 Arrays.stream(rows).collect(Collectors.joining(",", "[", "]")).getBytes(UTF_8));
     }
 
-    private static List<String> why(JsonNode judgement, JsonNode changes, String... reports) {
+    private static List<String> why(JsonNode summary, JsonNode changes, String... reports) {
         return new Diagnosis(
                         "web",
-                        judgement,
+                        summary,
                         changes,
                         changes,
                         list(reports).valueStream().toList(),
@@ -86,7 +86,7 @@ class DiagnosisTest {
     }
 
     @Test
-    void aFailedCheckWithWhatChangedBeforeAndWhetherHaproxyFollowed() {
+    void showsFailedCheckEarlierChangesAndHaproxyStatus() {
         JsonNode web = web(1, 2, cause("n2", "http", "critical", "refused", 2));
         JsonNode changes =
                 list(
@@ -98,14 +98,14 @@ class DiagnosisTest {
         assertThat(why(web, changes, haproxy("")))
                 .containsExactly(
                         "web: 1 of 2 healthy (since 02:51:04, 4m ago)",
-                        "  web-2 on n2 is critical since 02:51:04 (4m ago): check http: refused",
+                        "  web-2 on n2: check http is critical (since 02:51:04, 4m ago): refused",
                         "  run it again",
-                        "  before on n2: check disk became warning on n2 at 02:50:58 (4m ago): 91 % full",
-                        "  HAProxy on lb1 has followed: 2 up, 0 down, 0 drained");
+                        "  earlier change: check disk changed to warning on n2 at 02:50:58 (4m ago): 91 % full",
+                        "  HAProxy on lb1 is in sync: 2 up, 0 down, 0 drained");
     }
 
     @Test
-    void aNodeThatIsDownExplainsItsChecks() {
+    void showsUnreachableAgentWithItsInstances() {
         JsonNode web =
                 web(
                         0,
@@ -115,58 +115,61 @@ class DiagnosisTest {
         assertThat(why(web, list()))
                 .startsWith(
                         "web: 0 of 3 healthy (since 02:51:04, 4m ago)",
-                        "  the agent of node n2 is not reachable since 02:51:04 (4m ago): web-2, web-3",
-                        "  web-1 on n1 is critical since 02:51:04 (4m ago): check http: refused");
+                        "  web-2, web-3 on n2: the agent is unreachable (since 02:51:04, 4m ago)",
+                        "  web-1 on n1: check http is critical (since 02:51:04, 4m ago): refused");
     }
 
     @Test
-    void maintenance() {
+    void showsMaintenanceReason() {
         JsonNode web = web(0, 1, cause("n1", "_node_maintenance", "critical", "new disk", 1));
         assertThat(why(web, list()))
-                .contains("  web-1 on n1 is in maintenance since 02:51:04 (4m ago): new disk");
+                .contains("  web-1 on n1: in maintenance (since 02:51:04, 4m ago): new disk");
     }
 
     @Test
-    void aCheckThatFlaps() {
+    void showsChangeCountOfFlappingCheck() {
         assertThat(why(web(0, 1, cause(20, "n2", "http", "passing", "no 1", 2)), list()).get(1))
                 .isEqualTo(
-                        "  web-2 on n2 passes but flaps, 20 changes in a minute: check http: no 1");
+                        "  web-2 on n2: check http is passing but flapping (20 status changes in a minute): no 1");
         assertThat(why(web(0, 1, cause(20, "n2", "http", "critical", "refused", 2)), list()).get(1))
-                .contains(" and flaps, 20 changes in a minute: ");
+                .contains(" and flapping (20 status changes in a minute): ");
+        JsonNode flappingNode = web(0, 1, cause(6, "n2", "serfHealth", "passing", "", 2));
+        assertThat(why(flappingNode, list()).get(1))
+                .contains("check serfHealth is passing but flapping");
     }
 
     @Test
-    void noInstanceAtAll() {
+    void explainsServiceWithoutInstances() {
         JsonNode gone = list(change("02:55:00.000", "n2", "", "passing", "", ""));
-        assertThat(why(judgement(""), gone))
+        assertThat(why(summary(""), gone))
                 .containsExactly(
-                        "web: no instance is registered; last change: web-2 was deregistered on n2 at 02:55:00 (10s ago)");
-        assertThat(why(judgement(""), list()).getFirst()).contains("none is known to have been");
+                        "web: no instances are registered; last change: web-2 was deregistered on n2 at 02:55:00 (10s ago)");
+        assertThat(why(summary(""), list()).getFirst()).contains("no record of this service");
     }
 
     @Test
-    void whatOnlyHaproxySees() {
+    void showsOnlyHaproxyProblemsOfTheService() {
         String web = "{\"Kind\":\"service\",\"Name\":\"web\",\"Message\":\"web is healthy\"}";
         String other =
-                "{\"Kind\":\"haproxy\",\"Message\":\"HAProxy on lb1 has no instance of db\"},";
-        assertThat(why(judgement(other + web), list())).containsExactly("web is healthy");
+                "{\"Kind\":\"haproxy\",\"Message\":\"HAProxy on lb1 has no available instance of db\"},";
+        assertThat(why(summary(other + web), list())).containsExactly("web is healthy");
         String down =
                 """
                 {"server":"n2/web-2","address":"10.0.0.2:80","state":"down","reason":"can't connect"}\
                 """;
-        assertThat(why(judgement(other.replace(" db", " web") + web), list(), haproxy(down)))
-                .startsWith("HAProxy on lb1 has no instance of web", "web is healthy")
+        assertThat(why(summary(other.replace(" db", " web") + web), list(), haproxy(down)))
+                .startsWith("HAProxy on lb1 has no available instance of web", "web is healthy")
                 .last()
                 .asString()
-                .endsWith("HAProxy finds n2/web-2 10.0.0.2:80 down: can't connect");
+                .endsWith("n2/web-2 at 10.0.0.2:80 is down in HAProxy: can't connect");
     }
 
     @Test
-    void allIsWellAndNothingMovesTheCursor() {
+    void showsLastChangeOfHealthyServiceWithoutControlCharacters() {
         JsonNode changes = list(change("02:55:00.000", "n2", "a", "", "passing", "\\u001b[2J"));
         assertThat(why(web(1, 1), changes))
                 .containsExactly(
                         "web: 1 of 1 healthy (since 02:51:04, 4m ago)",
-                        "  last change: check a became passing on n2 at 02:55:00 (10s ago): ?[2J");
+                        "  last change: check a changed to passing on n2 at 02:55:00 (10s ago): ?[2J");
     }
 }

@@ -230,7 +230,11 @@ class MainTest {
                         [{"Time":"T2","Node":"n2","From":"passing","To":"","Output":""},
                          {"Time":"T1","Node":"n2","From":"","To":"passing","Output":"fine"}]\
                         """);
-        check(line.run("checks", "history", "x"), 0, "", "No change of check \"x\" is known.\n");
+        check(
+                line.run("checks", "history", "x"),
+                0,
+                "",
+                "No status changes are recorded for check \"x\".\n");
         check(
                 line.run("checks", "history", "-node=n2", "disk"),
                 0,

@@ -64,7 +64,7 @@ final class ClosedPortIT {
                         assertThat(cluster.node("c1").cli("status").out())
                                 .contains(
                                         leader.name()
-                                                + " is not reached by the leader at port 8300"));
+                                                + " is not accepting connections from the leader"));
     }
 
     /** One follower is down and the other reaches nobody: no other server could do better. */
@@ -78,7 +78,7 @@ final class ClosedPortIT {
                 .untilAsserted(() -> {
                     Launcher.Result status = mute.cli("status");
                     assertThat(status.out())
-                            .contains("no connection to " + leader.address() + ":8300")
+                            .contains("cannot connect to " + leader.address() + ":8300")
                             .contains("last known state");
                 });
         assertThat(write(mute).text())

@@ -408,7 +408,7 @@ final class CatalogSync implements AutoCloseable {
     private void refused(String group, ApiException e) {
         String why =
                 e.kind() == ApiException.Kind.FORBIDDEN
-                        ? "access control refuses it (registry acl denials)"
+                        ? "permission denied (for details, run \"registry acl denials\")"
                         : e.text();
         if (!why.equals(refused.put(group, why))) {
             log.warn(

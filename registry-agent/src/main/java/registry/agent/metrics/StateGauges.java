@@ -51,7 +51,7 @@ public record StateGauges(ServerClient server, String datacenter) implements Met
                     "health.services",
                     judgement.problems().stream()
                             .filter(each -> each.kind() == Judgement.Subject.SERVICE)
-                            .filter(each -> each.state().word().equals(state))
+                            .filter(each -> each.state().jsonValue().equals(state))
                             .count(),
                     "state",
                     state);

@@ -19,29 +19,31 @@ final class ClusterFindings {
     private ClusterFindings() {}
 
     /**
+     * Returns one problem for foreign servers and one for foreign client agents, if there are any.
+     *
      * @param foreign the live members of other clusters
-     * @param caller only nodes that the caller may read are named
+     * @param caller determines which nodes the messages may name
      */
     static List<Finding> of(List<Peer> foreign, Authorizer caller) {
-        List<Finding> found = new ArrayList<>();
+        List<Finding> problems = new ArrayList<>();
         List<Peer> servers = foreign.stream().filter(Peer::server).toList();
         if (!servers.isEmpty()) {
-            String text =
-                    ("two clusters share this gossip pool: the servers of the other cluster are %s. If those servers should join this cluster, run"
+            String message =
+                    ("Two clusters share this gossip pool: the servers of the other cluster are %s. If those servers should join this cluster, run"
                                     + " \"registry leave\" on each, move its data directory away, and start it again. Otherwise run \"registry leave\" on each, and"
                                     + " remove this cluster's addresses from its retry_join")
                             .formatted(names(servers, caller));
-            found.add(Finding.of(State.DOWN, Subject.SERVERS, "", text, null));
+            problems.add(Finding.of(State.DOWN, Subject.SERVERS, "", message, null));
         }
         List<Peer> clients = foreign.stream().filter(member -> !member.server()).toList();
         if (!clients.isEmpty()) {
-            String text =
-                    ("client agents belong to another cluster: %s. To move an agent to this cluster, run \"registry leave\" on it and start it again"
+            String message =
+                    ("Some client agents belong to another cluster: %s. To move an agent to this cluster, run \"registry leave\" on it and start it again"
                                     + " with retry_join set to this cluster's servers")
                             .formatted(names(clients, caller));
-            found.add(Finding.of(State.DEGRADED, Subject.SERVERS, "", text, null));
+            problems.add(Finding.of(State.DEGRADED, Subject.SERVERS, "", message, null));
         }
-        return found;
+        return problems;
     }
 
     private static String names(List<Peer> members, Authorizer caller) {

@@ -25,12 +25,13 @@ import registry.server.judgement.Wording.Fault;
 import registry.server.state.Keys;
 
 /**
- * What a companion of HAProxy has reported last; docs/haproxy.md describes the members.
+ * The last status report that a registry-haproxy process published in the KV store.
  *
- * @param runs whether the companion still holds the key of its report
+ * @param reporting whether the process still holds the lock on the key of its report; the other
+ *     components are fields of the report
  */
 record CompanionReport(
-        boolean runs,
+        boolean reporting,
         String node,
         @Nullable Instant reportedAt,
         boolean inSync,
@@ -39,17 +40,17 @@ record CompanionReport(
         boolean serving,
         Map<String, Instant> expiringCertificates,
         List<Backend> services) {
-    /** How long a companion that has ended is missed. */
-    private static final Duration MISSED = Duration.ofDays(1);
+    /** The age at which an abandoned report no longer counts as a problem. */
+    private static final Duration MAX_REPORT_AGE = Duration.ofDays(1);
 
-    /** How long HAProxy may take to follow. */
-    private static final Duration FOLLOWS = Duration.ofSeconds(10);
+    /** The time that HAProxy may be out of sync before this counts as a problem. */
+    private static final Duration SYNC_GRACE_PERIOD = Duration.ofSeconds(10);
 
-    /** When its agent starts, a companion reports again within that time. */
-    private static final Duration RETURNS = Duration.ofSeconds(30);
+    /** The time that registry-haproxy may take to resume reporting after its agent restarts. */
+    private static final Duration RESTART_GRACE_PERIOD = Duration.ofSeconds(30);
 
-    /** A companion reports at least so often. */
-    private static final Duration REPEATS = Duration.ofMinutes(1);
+    /** The interval at which registry-haproxy republishes an unchanged report. */
+    private static final Duration REPORT_INTERVAL = Duration.ofMinutes(1);
 
     private static final JsonMapper MAPPER =
             Json.mapper()
@@ -69,105 +70,112 @@ record CompanionReport(
 
     record Difference(String server, String state, String reason) {}
 
-    /** Nothing when somebody else wrote the pair. */
+    /** Parses a KV entry. Returns an empty stream if the value is not a report. */
     static Stream<CompanionReport> of(KvPair pair) {
         try {
             byte[] value = pair.value() == null ? new byte[0] : pair.value();
             if (Json.tree(value) instanceof ObjectNode json && json.hasNonNull("node")) {
-                json.put("runs", pair.session() != null);
+                json.put("reporting", pair.session() != null);
                 return Stream.of(MAPPER.treeToValue(json, CompanionReport.class));
             }
         } catch (UncheckedIOException | JsonProcessingException notAReport) {
-            // Nothing is known of it.
+            // Any client can write keys under the prefix, so ignore values that are not reports.
         }
         return Stream.of();
     }
 
-    /** The backends with instances of this datacenter. */
-    Stream<Backend> own() {
-        return services.stream().filter(each -> each.datacenter().isEmpty());
+    /** Returns the backends whose instances are in this datacenter. */
+    Stream<Backend> localBackends() {
+        return services.stream().filter(backend -> backend.datacenter().isEmpty());
     }
 
     /**
-     * What is known of an HAProxy whose companion does not report; empty when that is no fault.
+     * Returns the problem of an HAProxy whose registry-haproxy process has stopped reporting. The
+     * result is empty if the report is too old, or while the process may still be reconnecting.
      *
-     * @param agent whether the agent of its node lives; null when it has left
-     * @param cutOff whether the machine does not answer
+     * @param serfHealth the serfHealth check of the node, or null if the node has left
+     * @param hostUnreachable whether the whole host, and not only its agent, is unreachable
      */
-    Optional<Finding> silence(@Nullable HealthCheck agent, boolean cutOff, Instant now) {
-        if (reportedAt == null || reportedAt.isBefore(now.minus(MISSED))) {
+    Optional<Finding> findProblemWithoutReports(
+            @Nullable HealthCheck serfHealth, boolean hostUnreachable, Instant now) {
+        if (reportedAt == null || reportedAt.isBefore(now.minus(MAX_REPORT_AGE))) {
             return Optional.empty();
         }
-        if (cutOff) {
-            Instant since = agent == null ? reportedAt : agent.since();
-            return found(State.DOWN, Fault.CUT_OFF, List.of(), since);
+        if (hostUnreachable) {
+            Instant since = serfHealth == null ? reportedAt : serfHealth.since();
+            return problemOf(State.DOWN, Fault.HOST_UNREACHABLE, List.of(), since);
         }
-        if (!serves()) {
-            return foundProblem();
+        if (!isServing()) {
+            return reportedProblem();
         }
-        Instant restarted = agent == null ? reportedAt.plus(REPEATS) : agent.since();
-        return restarted != null && restarted.isAfter(now.minus(RETURNS))
+        Instant restarted =
+                serfHealth == null ? reportedAt.plus(REPORT_INTERVAL) : serfHealth.since();
+        return restarted != null && restarted.isAfter(now.minus(RESTART_GRACE_PERIOD))
                 ? Optional.empty()
-                : found(State.DEGRADED, Fault.UNREPORTED, List.of(), reportedAt);
+                : problemOf(State.DEGRADED, Fault.NOT_REPORTING, List.of(), reportedAt);
     }
 
-    private boolean serves() {
+    private boolean isServing() {
         return problem == null || serving;
     }
 
-    private Optional<Finding> foundProblem() {
-        State state = serves() ? State.DEGRADED : State.DOWN;
-        return found(state, Fault.PROBLEM, List.of(String.valueOf(problem)), problemSince);
+    private Optional<Finding> reportedProblem() {
+        State state = isServing() ? State.DEGRADED : State.DOWN;
+        return problemOf(
+                state, Fault.REPORTED_PROBLEM, List.of(String.valueOf(problem)), problemSince);
     }
 
-    private Optional<Finding> found(
-            State state, Fault fault, Collection<String> about, @Nullable Instant since) {
-        String text = Wording.haproxy(node, fault, about);
-        return Optional.of(Finding.of(state, Subject.HAPROXY, node, text, since));
+    private Optional<Finding> problemOf(
+            State state, Fault type, Collection<String> details, @Nullable Instant since) {
+        String message = Wording.haproxy(node, type, details);
+        return Optional.of(Finding.of(state, Subject.HAPROXY, node, message, since));
     }
 
     /**
-     * What HAProxy does not do although the catalogue says so; empty when it does all.
+     * Returns the most important problem in a current report, if there is one.
      *
-     * @param known what was found about each service, by its key
+     * @param serviceHealth the health of each service, by case-folded name
      */
-    Optional<Finding> finding(Map<String, Finding> known, Instant now) {
-        State lacks = State.DEGRADED;
-        List<String> without = new ArrayList<>();
+    Optional<Finding> findProblem(Map<String, Finding> serviceHealth, Instant now) {
+        State unavailableState = State.DEGRADED;
+        List<String> unavailable = new ArrayList<>();
         List<String> differing = new ArrayList<>();
-        for (Backend each : services) {
-            boolean isOwn = each.datacenter().isEmpty();
-            Finding service = isOwn ? known.get(Keys.fold(each.service())) : null;
-            if (service != null && service.state() == State.DOWN || !each.backup().isEmpty()) {
-                continue; // Whatever HAProxy does with it.
+        for (Backend backend : services) {
+            boolean isLocal = backend.datacenter().isEmpty();
+            Finding service = isLocal ? serviceHealth.get(Keys.fold(backend.service())) : null;
+            if (service != null && service.state() == State.DOWN || !backend.backup().isEmpty()) {
+                continue; // The service itself is reported as down, or a backup is serving it.
             }
-            if (each.up() == 0 && !each.stale()) {
-                without.add(Wording.missing(each, service != null || !isOwn));
-                if (service != null || each.failedPercent() >= Judge.ALL_FAIL) {
-                    lacks = State.DOWN;
+            if (backend.up() == 0 && !backend.stale()) {
+                unavailable.add(Wording.unavailableBackend(backend, service != null || !isLocal));
+                if (service != null || backend.failedPercent() >= Judge.DOWN_FAILURE_PERCENT) {
+                    unavailableState = State.DOWN;
                 }
-            } else if (each.stale() || !each.differences().isEmpty()) {
-                differing.add(Wording.service(each));
+            } else if (backend.stale() || !backend.differences().isEmpty()) {
+                differing.add(Wording.backendName(backend));
             }
         }
         Map<String, Instant> expired = new LinkedHashMap<>(expiringCertificates);
-        expired.values().removeIf(end -> !end.isBefore(now));
-        if (!serves()) {
-            return foundProblem();
+        expired.values().removeIf(expiry -> !expiry.isBefore(now));
+        if (!isServing()) {
+            return reportedProblem();
         } else if (!expired.isEmpty()) {
-            return found(State.DOWN, Fault.CERTIFICATE_EXPIRED, expired.keySet(), null);
-        } else if (!without.isEmpty()) {
-            return found(lacks, Fault.NO_INSTANCE, without, null);
+            return problemOf(State.DOWN, Fault.CERTIFICATE_EXPIRED, expired.keySet(), null);
+        } else if (!unavailable.isEmpty()) {
+            return problemOf(unavailableState, Fault.NO_INSTANCE, unavailable, null);
         } else if (problem != null) {
-            return foundProblem();
+            return reportedProblem();
         } else if (!differing.isEmpty()) {
-            return found(State.DEGRADED, Fault.DIFFERENT, differing, null);
+            return problemOf(State.DEGRADED, Fault.BACKENDS_DIFFER, differing, null);
         } else if (!expiringCertificates.isEmpty()) {
-            return found(
-                    State.DEGRADED, Fault.CERTIFICATE_EXPIRES, expiringCertificates.keySet(), null);
+            return problemOf(
+                    State.DEGRADED,
+                    Fault.CERTIFICATE_EXPIRING,
+                    expiringCertificates.keySet(),
+                    null);
         }
-        return inSync || reportedAt == null || !reportedAt.isBefore(now.minus(FOLLOWS))
+        return inSync || reportedAt == null || !reportedAt.isBefore(now.minus(SYNC_GRACE_PERIOD))
                 ? Optional.empty()
-                : found(State.DEGRADED, Fault.BEHIND, List.of(), reportedAt);
+                : problemOf(State.DEGRADED, Fault.OUT_OF_SYNC, List.of(), reportedAt);
     }
 }

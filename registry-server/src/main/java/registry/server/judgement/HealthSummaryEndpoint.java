@@ -39,65 +39,78 @@ import registry.server.state.State;
 import registry.server.state.StateStore;
 
 /**
- * Judges the cluster for whoever asks. One thread looks each second: it remembers since when a
- * server is silent, and logs on the leader what has changed, on a server without a leader each
- * minute why.
+ * Serves the health summary and logs its changes.
+ *
+ * <p>A background thread runs once a second on every server and records since when each voter has
+ * been missing from gossip. On the leader, it also records when each problem first appeared and
+ * logs changes of the headline. While there is no leader, it logs the reason once a minute.
  */
 public final class HealthSummaryEndpoint implements AutoCloseable {
     public static final List<ServerRoute<HealthSummaryEndpoint>> ROUTES =
             List.of(ServerRoute.read(ServerRequest.HEALTH_SUMMARY, HealthSummaryEndpoint::summary));
 
     private static final Logger log = LoggerFactory.getLogger(HealthSummaryEndpoint.class);
-    private static final Duration LOOK = Duration.ofSeconds(1);
+    private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
-    /** How long an election may take before the log mentions it, and then between two lines. */
-    private static final Duration ELECTION = Duration.ofSeconds(5);
+    /** The time without a leader before the first warning is logged. */
+    private static final Duration NO_LEADER_LOG_DELAY = Duration.ofSeconds(5);
 
-    private static final Duration REPEAT = Duration.ofMinutes(1);
+    private static final Duration NO_LEADER_LOG_INTERVAL = Duration.ofMinutes(1);
 
-    /** How old a judgement of the same state may be. */
-    private static final Duration SHARED = Duration.ofMillis(500);
+    /** The time for which a cached summary is reused while the state is unchanged. */
+    private static final Duration CACHE_TTL = Duration.ofMillis(500);
 
-    /** A server may be late for a moment, and gossip has failed one that is gone by then. */
-    private static final Duration SETTLED = Duration.ofSeconds(12);
+    /**
+     * The time that a live server must be unhealthy before it is reported. This hides short delays,
+     * and gives gossip time to detect a server that has actually failed.
+     */
+    private static final Duration UNHEALTHY_GRACE_PERIOD = Duration.ofSeconds(12);
 
     private final StateStore store;
     private final Consensus consensus;
     private final Members members;
     private final Autopilot autopilot;
-    private final Supplier<List<Finding>> others;
+    private final Supplier<List<Finding>> otherProblems;
     private final InstantSource clock;
-    private final Thread thread = Thread.ofVirtual().name("judgement").unstarted(this::watch);
+    private final Thread thread =
+            Thread.ofVirtual().name("health-summary").unstarted(this::monitor);
 
-    /** Voters that gossip does not find alive. Written by {@link #thread}. */
-    private volatile SortedMap<String, Absent> missing = new TreeMap<>();
+    /** The voters that gossip does not list as alive, by name. Written only by {@link #thread}. */
+    private volatile SortedMap<String, Absent> missingVoters = new TreeMap<>();
 
     /**
-     * When this server's first judgement as the present leader was; null while it does not lead.
+     * The time of the first evaluation as the current leader, or null if this server is not the
+     * leader.
      */
-    private volatile @Nullable Instant ledSince;
-
-    /** Since when there is what has no time of its own, by {@link #key}. */
-    private volatile Map<String, @Nullable Instant> begun = Map.of();
-
-    /** The last judgements: many pages ask at the same moment. Guarded by itself. */
-    private final Map<Asked, Made> made = new LruMap<>(16);
-
-    private record Asked(Rules rules, String wanted) {}
-
-    private record Made(long index, Instant time, Judgement judgement) {}
+    private volatile @Nullable Instant leaderSince;
 
     /**
-     * @param others what the rest of this server has found
+     * When each current problem first appeared, by {@link #key}. Used for problems that have no
+     * start time of their own.
+     */
+    private volatile Map<String, @Nullable Instant> firstSeen = Map.of();
+
+    /**
+     * Recent summaries, cached because many web UI clients poll concurrently. Guarded by itself.
+     */
+    private final Map<Asked, Made> cache = new LruMap<>(16);
+
+    private record Asked(Rules rules, String service) {}
+
+    private record Made(long index, Instant time, Judgement summary) {}
+
+    /**
+     * @param otherProblems supplies problems from other parts of the server, such as ACL
+     *     replication
      */
     public HealthSummaryEndpoint(
             StateStore store,
             Consensus consensus,
             Members members,
             Autopilot autopilot,
-            Supplier<List<Finding>> others,
+            Supplier<List<Finding>> otherProblems,
             InstantSource clock) {
-        this.others = others;
+        this.otherProblems = otherProblems;
         this.store = store;
         this.consensus = consensus;
         this.members = members;
@@ -109,167 +122,187 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
         thread.start();
     }
 
-    /** {@code /v1/health/summary}: of what the caller may see. */
+    /**
+     * Handles {@code GET /v1/health/summary}. The result covers only data that the caller may read.
+     */
     ReadPlan summary(ServerRequest request) {
-        String wanted = request.first("service");
-        return ReadPlan.now((state, caller) -> shared(state, caller, wanted));
+        String service = request.first("service");
+        return ReadPlan.now((state, caller) -> cachedSummary(state, caller, service));
     }
 
-    private Judgement shared(State state, Authorizer caller, String wanted) {
-        var asked = new Asked(caller.rules(), wanted);
+    private Judgement cachedSummary(State state, Authorizer caller, String service) {
+        var cacheKey = new Asked(caller.rules(), service);
         Made last;
-        synchronized (made) {
-            last = made.get(asked);
+        synchronized (cache) {
+            last = cache.get(cacheKey);
         }
         Instant now = clock.instant();
         if (last == null
                 || last.index() < state.index()
-                || last.time().isBefore(now.minus(SHARED))) {
+                || last.time().isBefore(now.minus(CACHE_TTL))) {
             // Computed outside the lock, so that one client cannot make others wait.
-            last = new Made(state.index(), now, judge(state, caller, wanted));
-            synchronized (made) {
-                made.put(asked, last);
+            last = new Made(state.index(), now, evaluate(state, caller, service));
+            synchronized (cache) {
+                cache.put(cacheKey, last);
             }
         }
-        return last.judgement();
+        return last.summary();
     }
 
-    private Judgement judge(State state, Authorizer caller, String wanted) {
+    private Judgement evaluate(State state, Authorizer caller, String service) {
         Instant now = clock.instant();
         List<Members.Peer> all = members.all();
-        Set<String> cutOff =
+        Set<String> unreachableHosts =
                 all.stream()
                         .filter(member -> member.state() == Members.State.FAILED)
                         .filter(member -> !member.facts().containsKey(Members.ENDED))
                         .map(Members.Peer::name)
                         .collect(Collectors.toSet());
-        List<Finding> found = new ArrayList<>(others.get());
+        List<Finding> problems = new ArrayList<>(otherProblems.get());
         var cluster = new ClusterMembers(consensus);
-        found.addAll(
+        problems.addAll(
                 MemberFindings.of(
                         all.stream().filter(member -> !cluster.isForeign(member)).toList(),
                         caller,
                         now));
-        found.addAll(ClusterFindings.of(cluster.foreign(all), caller));
-        Judgement judgement = new Judge(state, servers(), cutOff, now, wanted).judgement(found);
-        Map<String, @Nullable Instant> times = begun;
-        judgement.problems().replaceAll(each -> each.since(times.get(key(each))));
-        return judgement;
+        problems.addAll(ClusterFindings.of(cluster.foreign(all), caller));
+        Judgement summary =
+                new Judge(state, servers(), unreachableHosts, now, service).evaluate(problems);
+        Map<String, @Nullable Instant> times = firstSeen;
+        summary.problems().replaceAll(each -> each.withDefaultSince(times.get(key(each))));
+        return summary;
     }
 
-    private static String key(Finding finding) {
-        String about = finding.name().isEmpty() ? finding.message() : finding.name();
-        return finding.kind() + " " + about + " " + finding.state();
+    private static String key(Finding problem) {
+        String subject = problem.name().isEmpty() ? problem.message() : problem.name();
+        return problem.kind() + " " + subject + " " + problem.state();
     }
 
     /**
-     * @param now null for a new leader, which does not know since when there is what it finds
+     * Records the start time of new problems and forgets resolved ones.
+     *
+     * @param now null in the first evaluation of a new leader, which cannot know when the existing
+     *     problems started
      */
-    private void noteBegun(Judgement judgement, @Nullable Instant now) {
+    private void updateFirstSeen(Judgement summary, @Nullable Instant now) {
         var times = new HashMap<String, @Nullable Instant>();
-        for (Finding each : judgement.problems()) {
-            times.put(key(each), begun.getOrDefault(key(each), now));
+        for (Finding each : summary.problems()) {
+            times.put(key(each), firstSeen.getOrDefault(key(each), now));
         }
-        begun = times;
+        firstSeen = times;
     }
 
-    /** The leader knows how the others are; another server only who lives. */
+    /**
+     * Returns the status of the voters. The leader combines gossip with Autopilot's health data;
+     * other servers have only gossip.
+     */
     private Servers servers() {
-        boolean leads = consensus.isReadyLeader();
-        var silent = new TreeMap<>(leads ? new TreeMap<>() : missing);
-        SortedSet<String> closed = closed();
-        int count = (int) consensus.peers().stream().filter(Consensus.Peer::voter).count();
-        if (leads) {
-            Instant settled = clock.instant().minus(SETTLED);
-            Instant first = ledSince;
-            boolean isSettled = first != null && first.isBefore(settled);
+        boolean isLeader = consensus.isReadyLeader();
+        var unavailable = new TreeMap<>(isLeader ? new TreeMap<>() : missingVoters);
+        SortedSet<String> disconnected = disconnected();
+        int voters = (int) consensus.peers().stream().filter(Consensus.Peer::voter).count();
+        if (isLeader) {
+            Instant graceCutoff = clock.instant().minus(UNHEALTHY_GRACE_PERIOD);
+            Instant first = leaderSince;
+            boolean isEstablishedLeader = first != null && first.isBefore(graceCutoff);
             for (ServerHealth server : autopilot.health().servers()) {
                 Instant since = Instant.parse(server.stableSince());
-                Absent absent = missing.get(server.name());
-                if (absent == null && isSettled && since.isBefore(settled)) {
-                    boolean isClosed = closed.contains(server.address());
-                    absent = new Absent(isClosed ? Absence.CLOSED : Absence.OUT_OF_STEP, since);
+                Absent failure = missingVoters.get(server.name());
+                if (failure == null && isEstablishedLeader && since.isBefore(graceCutoff)) {
+                    boolean isDisconnected = disconnected.contains(server.address());
+                    failure =
+                            new Absent(
+                                    isDisconnected ? Absence.DISCONNECTED : Absence.UNHEALTHY,
+                                    since);
                 }
-                if (absent != null && server.voter() && !server.healthy()) {
-                    silent.put(server.name(), absent);
+                if (failure != null && server.voter() && !server.healthy()) {
+                    unavailable.put(server.name(), failure);
                 }
             }
         }
-        boolean answers =
-                !consensus.leaderId().isEmpty() && !closed.contains(consensus.leaderAddress());
-        return new Servers(leads || answers, count, silent, closed);
+        boolean leaderReachable =
+                !consensus.leaderId().isEmpty()
+                        && !disconnected.contains(consensus.leaderAddress());
+        return new Servers(isLeader || leaderReachable, voters, unavailable, disconnected);
     }
 
-    /** The addresses of living voters to which this server has no connection. */
-    private SortedSet<String> closed() {
+    /** Returns the addresses of the live voters to which this server has no connection. */
+    private SortedSet<String> disconnected() {
         Set<String> unreached = consensus.unreached();
         return consensus.peers().stream()
-                .filter(peer -> !missing.containsKey(peer.node()))
+                .filter(peer -> !missingVoters.containsKey(peer.node()))
                 .map(Consensus.Peer::address)
                 .filter(unreached::contains)
                 .collect(Collectors.toCollection(TreeSet::new));
     }
 
-    private void watch() {
-        String logged = "";
-        String before = "";
-        Instant complained = clock.instant();
-        long seen = -1;
-        int quiet = 0;
+    private void monitor() {
+        String loggedMessage = "";
+        String previousMessage = "";
+        Instant lastNoLeaderLog = clock.instant();
+        long lastIndex = -1;
+        int unchangedPolls = 0;
         while (true) {
-            LockSupport.parkNanos(LOOK.toNanos());
+            LockSupport.parkNanos(POLL_INTERVAL.toNanos());
             if (Thread.currentThread().isInterrupted()) {
                 return;
             }
-            noteMissing();
+            updateMissingVoters();
             Instant now = clock.instant();
             State state = store.current();
-            quiet = state.index() == seen ? quiet + 1 : 0;
-            seen = state.index();
-            // Without a new state only time can change something.
-            if (consensus.isReadyLeader() && (quiet < 2 || quiet % 10 == 0)) {
-                Judgement judgement = judge(state, Authorizer.ALLOW_ALL, "");
-                noteBegun(judgement, ledSince == null ? null : now);
-                ledSince = ledSince == null ? now : ledSince;
-                // What lasts no longer than a moment is not worth a line.
-                if (judgement.message().equals(before) && !judgement.message().equals(logged)) {
-                    logged = judgement.message();
+            unchangedPolls = state.index() == lastIndex ? unchangedPolls + 1 : 0;
+            lastIndex = state.index();
+            // While the state is unchanged, only time-based problems can appear, so evaluate less
+            // often.
+            if (consensus.isReadyLeader() && (unchangedPolls < 2 || unchangedPolls % 10 == 0)) {
+                Judgement summary = evaluate(state, Authorizer.ALLOW_ALL, "");
+                updateFirstSeen(summary, leaderSince == null ? null : now);
+                leaderSince = leaderSince == null ? now : leaderSince;
+                // Log a message only after two consecutive evaluations, to skip transient problems.
+                if (summary.message().equals(previousMessage)
+                        && !summary.message().equals(loggedMessage)) {
+                    loggedMessage = summary.message();
                     log.atLevel(
-                                    judgement.state() == Judgement.State.HEALTHY
+                                    summary.state() == Judgement.State.HEALTHY
                                             ? Level.INFO
                                             : Level.WARN)
-                            .log("health: {}", logged);
+                            .log(
+                                    "cluster health changed: state={} message=\"{}\"",
+                                    summary.state().jsonValue(),
+                                    loggedMessage);
                 }
-                before = judgement.message();
+                previousMessage = summary.message();
             }
-            ledSince = consensus.isReadyLeader() ? ledSince : null;
+            leaderSince = consensus.isReadyLeader() ? leaderSince : null;
             if (!consensus.leaderId().isEmpty()) {
-                complained = now.minus(REPEAT).plus(ELECTION);
-            } else if (now.isAfter(complained.plus(REPEAT))) {
-                complained = now;
-                log.warn("{}", Wording.servers(servers()));
+                lastNoLeaderLog = now.minus(NO_LEADER_LOG_INTERVAL).plus(NO_LEADER_LOG_DELAY);
+            } else if (now.isAfter(lastNoLeaderLog.plus(NO_LEADER_LOG_INTERVAL))) {
+                lastNoLeaderLog = now;
+                log.warn("no leader elected: message=\"{}\"", Wording.servers(servers()));
             }
         }
     }
 
-    private void noteMissing() {
+    private void updateMissingVoters() {
         Map<String, String> alive =
                 members.all().stream()
                         .filter(member -> member.state() == Members.State.ALIVE)
                         .collect(
                                 Collectors.toMap(
                                         Members.Peer::id, Members.Peer::name, (one, _) -> one));
-        var now = new TreeMap<String, Absent>();
+        var current = new TreeMap<String, Absent>();
         for (Consensus.Peer peer : consensus.peers()) {
             if (peer.voter() && !alive.containsKey(peer.id())) {
                 String name = peer.node().isEmpty() ? peer.address() : peer.node();
-                Absent before = missing.get(name);
-                boolean runs = alive.containsValue(name);
-                Instant since = before == null ? clock.instant() : before.since();
-                now.put(name, new Absent(runs ? Absence.WITHOUT_DATA : Absence.UNREACHABLE, since));
+                Absent previous = missingVoters.get(name);
+                boolean nameIsAlive = alive.containsValue(name);
+                Instant since = previous == null ? clock.instant() : previous.since();
+                current.put(
+                        name,
+                        new Absent(nameIsAlive ? Absence.DATA_LOST : Absence.UNREACHABLE, since));
             }
         }
-        missing = now;
+        missingVoters = current;
     }
 
     @Override

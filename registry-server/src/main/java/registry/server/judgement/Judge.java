@@ -1,11 +1,11 @@
 package registry.server.judgement;
 
+import static registry.api.Judgement.State.DEGRADED;
 import static registry.api.Judgement.State.DOWN;
 import static registry.api.Judgement.State.FLAPPING;
+import static registry.api.Judgement.State.HEALTHY;
 import static registry.api.Judgement.State.MAINTENANCE;
 import static registry.api.Judgement.State.UNKNOWN;
-import static registry.api.Judgement.State.DEGRADED;
-import static registry.api.Judgement.State.HEALTHY;
 
 import java.time.Duration;
 import java.time.Instant;
@@ -40,102 +40,129 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * Judges one state of the catalogue by what a client of the services gets. A service is down when
- * no instance can be used, whatever the reason; it flaps when a check changes all the time; it is
- * degraded when some instances fail or warn. An instance counts as its worst check and that of its
- * node.
+ * Computes the health summary of one snapshot of the state, from the point of view of the clients
+ * of the services. The snapshot contains only the rows that the caller's token can read.
+ *
+ * <ol>
+ *   <li>Each instance takes the condition of its worst check, including the checks of its node.
+ *   <li>A service is down if no instance is usable. Otherwise it is flapping if an instance is
+ *       flapping, in maintenance if maintenance is the only problem, and degraded if any other
+ *       check is critical or warning.
+ *   <li>HAProxy's reports adjust the result. A service that is down is only degraded if HAProxy has
+ *       failed over to a backup, and failing requests make a service degraded or down even if its
+ *       checks are passing.
+ *   <li>The problems of the servers, HAProxy and the nodes are added, and the list is sorted by
+ *       severity.
+ * </ol>
  */
 final class Judge {
-    /** Where the companions of HAProxy keep their reports, see docs/haproxy.md. */
-    static final String COMPANIONS = "registry-haproxy/";
+    /** The KV prefix under which registry-haproxy publishes its status reports. */
+    static final String HAPROXY_REPORT_PREFIX = "registry-haproxy/";
 
-    /** A check that changes more often than this in a minute flaps. */
-    private static final int FLAPS = 4;
+    /** A check with more status changes than this within {@link #FLAP_WINDOW} is flapping. */
+    private static final int MAX_STABLE_CHANGES = 4;
 
-    private static final Duration FLAP_TIME = Duration.ofMinutes(1);
+    private static final Duration FLAP_WINDOW = Duration.ofMinutes(1);
 
-    /** A service of whose requests so many percent fail is down for its clients. */
-    static final int ALL_FAIL = 90;
+    /** A service is down if at least this percentage of its requests fail in HAProxy. */
+    static final int DOWN_FAILURE_PERCENT = 90;
 
-    /** The servers' own service, which {@link Servers} speaks for. */
-    private static final String SERVERS = "consul";
+    /**
+     * The service of the servers. It is evaluated only on request, because {@link Servers} covers
+     * it.
+     */
+    private static final String CONSUL_SERVICE = "consul";
 
-    /** Why a server does not take part. */
+    /** The reason why a voter is unavailable. */
     enum Absence {
+        /** Gossip does not list the server as alive. */
         UNREACHABLE,
-        WITHOUT_DATA,
-        CLOSED,
-        OUT_OF_STEP
+        /** A member with the server's name is alive, but it has a different ID. */
+        DATA_LOST,
+        /** The server is alive, but the leader has no connection to its server port. */
+        DISCONNECTED,
+        /** The server is alive and connected, but Autopilot reports it as unhealthy. */
+        UNHEALTHY
     }
 
     /**
-     * @param since {@link Instant#EPOCH} when that is not known, as to a new leader
+     * An unavailable voter.
+     *
+     * @param since when it became unavailable, or {@link Instant#EPOCH} if unknown
      */
-    record Absent(Absence how, Instant since) {}
+    record Absent(Absence reason, Instant since) {}
 
     /**
-     * The servers that keep the catalogue, as one of them sees them.
+     * The Raft voters as seen by this server.
      *
-     * @param leader whether there is one that answers
-     * @param count 0 before the cluster is bootstrapped
-     * @param absent those that do not take part, by name
-     * @param closed the addresses of others that run and do not answer
+     * @param hasLeader whether this server is the leader or is connected to it
+     * @param voters the number of voters; 0 before the cluster is bootstrapped
+     * @param unavailable the unavailable voters by name
+     * @param disconnected the addresses of live servers to which this server has no connection
      */
     record Servers(
-            boolean leader,
-            int count,
-            SortedMap<String, Absent> absent,
-            SortedSet<String> closed) {}
+            boolean hasLeader,
+            int voters,
+            SortedMap<String, Absent> unavailable,
+            SortedSet<String> disconnected) {}
 
-    /** A backend whose requests fail although the checks may pass. */
-    record Failing(String haproxy, int percent, List<String> servers) {}
+    /** The failure rate of an HAProxy backend, and the backend servers that cause it. */
+    record Failing(String haproxyNode, int percent, List<String> servers) {}
 
     private final State state;
     private final Servers servers;
-    private final Set<String> cutOff;
+    private final Set<String> unreachableHosts;
     private final Instant now;
-    private final String alwaysListed;
+    private final String requestedService;
 
     /**
-     * Changes of the last minute, newest first, by check; only of those that flap. A machine that
-     * is replaced, or restored data, registers checks anew, which is no change.
+     * The recent status changes of each flapping check, newest first. Registrations and
+     * deregistrations do not count, because replacing a host or restoring a snapshot registers
+     * checks again.
      */
-    private final Map<String, List<HealthChange>> changes;
+    private final Map<String, List<HealthChange>> flappingChanges;
 
-    private final List<CompanionReport> companions;
+    private final List<CompanionReport> haproxyReports;
 
-    /** The worst of each service, by its name. */
-    private final Map<String, Failing> failing = new HashMap<>();
+    /** The backend with the highest failure rate for each service, by service name. */
+    private final Map<String, Failing> failingRequests = new HashMap<>();
 
     private final Map<String, Finding> services = new TreeMap<>();
 
-    /** Names of the services that a node keeps instances of from being well, by node. */
-    private final Map<String, TreeSet<String>> lostWith = new HashMap<>();
+    /** For each node, the services with an instance whose worst check is a check of the node. */
+    private final Map<String, TreeSet<String>> affectedServices = new HashMap<>();
 
     /**
-     * @param cutOff nodes whose machines do not answer
-     * @param alwaysListed a service that is told of even if it is well; empty for none
+     * @param unreachableHosts the failed members whose host does not respond either
+     * @param requestedService a service to include even if it is healthy, or an empty string
      */
-    Judge(State state, Servers servers, Set<String> cutOff, Instant now, String alwaysListed) {
+    Judge(
+            State state,
+            Servers servers,
+            Set<String> unreachableHosts,
+            Instant now,
+            String requestedService) {
         this.state = state;
-        this.alwaysListed = alwaysListed;
+        this.requestedService = requestedService;
         this.servers = servers;
-        this.cutOff = cutOff;
+        this.unreachableHosts = unreachableHosts;
         this.now = now;
-        this.changes =
+        this.flappingChanges =
                 state.table(HistoryTable.CHANGES).rows().descendingMap().values().stream()
-                        .takeWhile(change -> change.time().isAfter(now.minus(FLAP_TIME)))
+                        .takeWhile(change -> change.time().isAfter(now.minus(FLAP_WINDOW)))
                         .filter(change -> !change.checkId().isEmpty())
                         .filter(change -> !change.from().isEmpty() && !change.to().isEmpty())
                         .collect(Collectors.groupingBy(c -> Keys.join(c.node(), c.checkId())));
-        changes.values().removeIf(each -> each.size() <= FLAPS);
-        this.companions =
-                KvTable.list(state, COMPANIONS).stream().flatMap(CompanionReport::of).toList();
-        for (CompanionReport each : companions) {
-            each.own()
-                    .filter(backend -> each.runs() && backend.failedPercent() > 0)
+        flappingChanges.values().removeIf(each -> each.size() <= MAX_STABLE_CHANGES);
+        this.haproxyReports =
+                KvTable.list(state, HAPROXY_REPORT_PREFIX).stream()
+                        .flatMap(CompanionReport::of)
+                        .toList();
+        for (CompanionReport each : haproxyReports) {
+            each.localBackends()
+                    .filter(backend -> each.reporting() && backend.failedPercent() > 0)
                     .forEach(backend ->
-                            failing.merge(
+                            failingRequests.merge(
                                     backend.service(),
                                     new Failing(
                                             each.node(),
@@ -146,102 +173,112 @@ final class Judge {
         state.table(CatalogTable.INSTANCES)
                 .groups(CatalogTable.BY_NAME)
                 .forEach((name, instances) -> {
-                    if (!name.equals(SERVERS) || alwaysListed.equalsIgnoreCase(SERVERS)) {
-                        services.put(name, ofService(instances.values()));
+                    if (!name.equals(CONSUL_SERVICE)
+                            || requestedService.equalsIgnoreCase(CONSUL_SERVICE)) {
+                        services.put(name, evaluateService(instances.values()));
                     }
                 });
     }
 
     /**
-     * @param others what was found beside the catalogue
+     * Returns the health summary.
+     *
+     * @param otherProblems problems from other sources, such as gossip and ACL replication
      */
-    Judgement judgement(List<Finding> others) {
-        List<Finding> problems = new ArrayList<>(others);
-        if (!servers.leader() || !servers.absent().isEmpty()) {
-            problems.add(ofServers());
+    Judgement evaluate(List<Finding> otherProblems) {
+        List<Finding> problems = new ArrayList<>(otherProblems);
+        if (!servers.hasLeader() || !servers.unavailable().isEmpty()) {
+            problems.add(serversProblem());
         }
         services.values().stream()
                 .filter(each ->
-                        each.state() != HEALTHY || each.name().equalsIgnoreCase(alwaysListed))
+                        each.state() != HEALTHY || each.name().equalsIgnoreCase(requestedService))
                 .forEach(problems::add);
-        for (CompanionReport each : companions) {
-            HealthCheck agent = CatalogTable.check(state, each.node(), HealthCheck.SERF_HEALTH);
-            (each.runs()
-                            ? each.finding(services, now)
-                            : each.silence(agent, cutOff.contains(each.node()), now))
+        for (CompanionReport each : haproxyReports) {
+            HealthCheck serfHealth =
+                    CatalogTable.check(state, each.node(), HealthCheck.SERF_HEALTH);
+            (each.reporting()
+                            ? each.findProblem(services, now)
+                            : each.findProblemWithoutReports(
+                                    serfHealth, unreachableHosts.contains(each.node()), now))
                     .ifPresent(problems::add);
         }
         state.table(CatalogTable.NODES)
                 .rows()
-                .forEach((key, node) -> ofNode(key, node.node()).ifPresent(problems::add));
+                .forEach((key, node) -> nodeProblem(key, node.node()).ifPresent(problems::add));
         problems.sort(
                 Comparator.comparing(Finding::state)
                         .thenComparing(Finding::kind)
-                        .thenComparingDouble(this::usable));
+                        .thenComparingDouble(this::healthyFraction));
         boolean complete = !state.hasHidden();
         Judgement.State worst = problems.isEmpty() ? HEALTHY : problems.getFirst().state();
         return new Judgement(
                 worst == HEALTHY && !complete ? UNKNOWN : worst,
-                Wording.summary(problems, complete, services.size()),
-                servers.leader(),
+                Wording.headline(problems, complete, services.size()),
+                servers.hasLeader(),
                 complete,
                 services.size(),
                 problems);
     }
 
-    /** The share of a service's instances that answer its clients. */
-    private double usable(Finding finding) {
-        return failing.containsKey(finding.name())
+    /** Returns the fraction of instances that are healthy, or 0 if requests are failing. */
+    private double healthyFraction(Finding problem) {
+        return failingRequests.containsKey(problem.name())
                 ? 0
-                : (double) finding.healthy() / Math.max(1, finding.instances());
+                : (double) problem.healthy() / Math.max(1, problem.instances());
     }
 
-    private Finding ofServers() {
+    private Finding serversProblem() {
         Instant since =
-                servers.absent().values().stream()
+                servers.unavailable().values().stream()
                         .map(Absent::since)
                         .filter(time -> time.isAfter(Instant.EPOCH))
                         .max(Comparator.naturalOrder())
                         .orElse(null);
-        List<Cause> silent =
-                (servers.leader() ? servers.absent().keySet() : Set.<String>of())
+        List<Cause> causes =
+                (servers.hasLeader() ? servers.unavailable().keySet() : Set.<String>of())
                         .stream()
                                 .map(name ->
                                         CatalogTable.check(state, name, HealthCheck.SERF_HEALTH))
-                                .filter(check -> check != null && trouble(check) != Trouble.NONE)
+                                .filter(check -> check != null && condition(check) != Trouble.NONE)
                                 .map(check -> cause(check, List.of()))
                                 .toList();
-        Judgement.State is = servers.leader() ? DEGRADED : DOWN;
-        String text = Wording.servers(servers);
-        return new Finding(is, Subject.SERVERS, "", text, since, 0, 0, false, silent);
+        Judgement.State health = servers.hasLeader() ? DEGRADED : DOWN;
+        String message = Wording.servers(servers);
+        return new Finding(health, Subject.SERVERS, "", message, since, 0, 0, false, causes);
     }
 
     /**
-     * What a check does to the instances that it counts for. Each one explains those before it: on
-     * an unreachable node all checks fail.
+     * The effect of a check on the instances that it applies to. A later constant takes precedence
+     * because it explains the earlier ones: on an unreachable node, other check results are
+     * irrelevant.
      */
     enum Trouble {
         NONE,
         WARNING,
         FLAPPING,
-        /** It flaps, and fails at the moment. */
+        /** Flapping and currently critical. */
         FLAPPING_CRITICAL,
         CRITICAL,
         MAINTENANCE,
         UNREACHABLE;
+
+        boolean isFlapping() {
+            return this == FLAPPING || this == FLAPPING_CRITICAL;
+        }
 
         boolean isWorseThan(Trouble other) {
             return compareTo(other) > 0;
         }
     }
 
-    private Trouble trouble(HealthCheck check) {
+    private Trouble condition(HealthCheck check) {
         boolean critical = check.status().equals(HealthCheck.CRITICAL);
         if (critical && check.checkId().equals(HealthCheck.SERF_HEALTH)) {
             return Trouble.UNREACHABLE;
         } else if (critical && check.isMaintenance()) {
             return Trouble.MAINTENANCE;
-        } else if (!changesOf(check).isEmpty()) {
+        } else if (!flappingChangesOf(check).isEmpty()) {
             return critical ? Trouble.FLAPPING_CRITICAL : Trouble.FLAPPING;
         } else if (critical) {
             return Trouble.CRITICAL;
@@ -249,76 +286,85 @@ final class Judge {
         return check.status().equals(HealthCheck.PASSING) ? Trouble.NONE : Trouble.WARNING;
     }
 
-    private List<HealthChange> changesOf(HealthCheck check) {
-        return changes.isEmpty()
+    private List<HealthChange> flappingChangesOf(HealthCheck check) {
+        return flappingChanges.isEmpty()
                 ? List.of()
-                : changes.getOrDefault(Keys.join(check.node(), check.checkId()), List.of());
+                : flappingChanges.getOrDefault(Keys.join(check.node(), check.checkId()), List.of());
     }
 
-    /** The first of the worst; null when all pass. */
-    private @Nullable HealthCheck worst(Collection<HealthCheck> checks) {
+    /** Returns the first of the worst checks, or null if all are passing and none is flapping. */
+    private @Nullable HealthCheck worstCheck(Collection<HealthCheck> checks) {
         return checks.stream()
-                .filter(check -> trouble(check) != Trouble.NONE)
-                .max(Comparator.comparing(this::trouble))
+                .filter(check -> condition(check) != Trouble.NONE)
+                .max(Comparator.comparing(this::condition))
                 .orElse(null);
     }
 
-    private Finding ofService(Collection<Instance> instances) {
+    private Finding evaluateService(Collection<Instance> instances) {
         String name = instances.iterator().next().service().service();
         Map<HealthCheck, List<String>> causes = new HashMap<>();
-        List<Trouble> troubles = new ArrayList<>();
+        List<Trouble> conditions = new ArrayList<>();
         for (Instance instance : instances) {
-            // Those of the node first: they explain the others.
+            // Node checks come first so that they win a tie: they often cause the other failures.
             var checks = new ArrayList<>(CatalogTable.nodeChecks(state, instance.node()));
             checks.addAll(CatalogTable.ownChecks(state, instance));
-            HealthCheck worst = worst(checks);
-            troubles.add(worst == null ? Trouble.NONE : trouble(worst));
+            HealthCheck worst = worstCheck(checks);
+            conditions.add(worst == null ? Trouble.NONE : condition(worst));
             if (worst != null) {
-                causes.computeIfAbsent(worst, first -> new ArrayList<>())
-                        .add(instance.service().id());
+                causes.computeIfAbsent(worst, _ -> new ArrayList<>()).add(instance.service().id());
                 if (worst.serviceId().isEmpty()) {
-                    lostWith.computeIfAbsent(instance.node(), first -> new TreeSet<>()).add(name);
+                    affectedServices
+                            .computeIfAbsent(instance.node(), _ -> new TreeSet<>())
+                            .add(name);
                 }
             }
         }
-        int healthy = Collections.frequency(troubles, Trouble.NONE);
-        Judgement.State is = state(troubles);
-        Set<String> backups = is == DOWN ? backups(name) : Set.of();
+        int healthy = Collections.frequency(conditions, Trouble.NONE);
+        Judgement.State health = serviceState(conditions);
+        Set<String> backups = health == DOWN ? backups(name) : Set.of();
         if (!backups.isEmpty()) {
-            is = DEGRADED;
+            health = DEGRADED;
         }
-        Failing failed = is == DOWN ? null : failing.get(name);
+        Failing failed = health == DOWN ? null : failingRequests.get(name);
         if (failed != null) {
-            is = failed.percent() < ALL_FAIL ? DEGRADED : DOWN;
+            health = failed.percent() < DOWN_FAILURE_PERCENT ? DEGRADED : DOWN;
         }
-        String text =
+        String message =
                 failed == null
-                        ? Wording.service(name, is, troubles, backups)
-                        : Wording.failing(name, is, failed);
-        Comparator<Instant> first = Comparator.naturalOrder();
+                        ? Wording.service(name, health, conditions, backups)
+                        : Wording.failingRequests(name, health, failed);
+        // A service is down since its last instance failed, but degraded since its first one did.
+        Comparator<Instant> earliest = Comparator.naturalOrder();
         Instant since =
                 causes.keySet().stream()
                         .map(HealthCheck::since)
                         .filter(Objects::nonNull)
-                        .min(is == DOWN ? first.reversed() : first)
+                        .min(health == DOWN ? earliest.reversed() : earliest)
                         .orElse(null);
-        int all = troubles.size();
-        // The problems about nodes name it.
+        int total = conditions.size();
+        // If only node checks affect the service, the problems of those nodes already name it.
         boolean suppressed =
                 failed == null
                         && backups.isEmpty()
-                        && is != DOWN
-                        && is != HEALTHY
+                        && health != DOWN
+                        && health != HEALTHY
                         && causes.keySet().stream().allMatch(each -> each.serviceId().isEmpty());
         return new Finding(
-                is, Subject.SERVICE, name, text, since, healthy, all, suppressed, causes(causes));
+                health,
+                Subject.SERVICE,
+                name,
+                message,
+                since,
+                healthy,
+                total,
+                suppressed,
+                topCauses(causes));
     }
 
-    private static Judgement.State state(List<Trouble> instances) {
+    private static Judgement.State serviceState(List<Trouble> instances) {
         if (Collections.min(instances).isWorseThan(Trouble.FLAPPING)) {
             return DOWN;
-        } else if (instances.contains(Trouble.FLAPPING)
-                || instances.contains(Trouble.FLAPPING_CRITICAL)) {
+        } else if (instances.stream().anyMatch(Trouble::isFlapping)) {
             return FLAPPING;
         } else if (Collections.max(instances) == Trouble.NONE) {
             return HEALTHY;
@@ -329,23 +375,26 @@ final class Judge {
                 : DEGRADED;
     }
 
-    /** What serves a service without a usable instance, if its clients notice nothing. */
+    /**
+     * Returns the backups that HAProxy has failed over to for a service. The result is empty unless
+     * every backend of the service has failed over.
+     */
     private Set<String> backups(String service) {
         Set<String> backups =
-                companions.stream()
-                        .filter(CompanionReport::runs)
-                        .flatMap(CompanionReport::own)
+                haproxyReports.stream()
+                        .filter(CompanionReport::reporting)
+                        .flatMap(CompanionReport::localBackends)
                         .filter(each -> each.service().equals(service))
                         .map(Backend::backup)
                         .collect(Collectors.toCollection(TreeSet::new));
         return backups.contains("") ? Set.of() : backups;
     }
 
-    private List<Cause> causes(Map<HealthCheck, List<String>> instances) {
+    private List<Cause> topCauses(Map<HealthCheck, List<String>> instances) {
         return instances.entrySet().stream()
                 .sorted(
                         Comparator.comparing((Map.Entry<HealthCheck, List<String>> each) ->
-                                        trouble(each.getKey()).isWorseThan(Trouble.WARNING))
+                                        condition(each.getKey()).isWorseThan(Trouble.WARNING))
                                 .thenComparing(each -> each.getValue().size())
                                 .thenComparing(each -> String.valueOf(each.getKey().since()))
                                 .reversed())
@@ -355,7 +404,7 @@ final class Judge {
     }
 
     private Cause cause(HealthCheck check, List<String> instances) {
-        List<HealthChange> flaps = changesOf(check);
+        List<HealthChange> flaps = flappingChangesOf(check);
         String output = check.isMaintenance() ? check.notes() : check.output();
         if (!flaps.isEmpty() && check.status().equals(HealthCheck.PASSING)) {
             output =
@@ -378,33 +427,35 @@ final class Judge {
     }
 
     private boolean isDown(String service) {
-        Finding found = services.get(Keys.fold(service));
-        return found != null && found.state() == DOWN;
+        Finding evaluated = services.get(Keys.fold(service));
+        return evaluated != null && evaluated.state() == DOWN;
     }
 
-    /** A node that is not well, with the services that it took along. */
-    private Optional<Finding> ofNode(String key, String name) {
-        HealthCheck worst = worst(CatalogTable.nodeChecks(state, key));
+    /**
+     * Returns the problem of a node with a failing or flapping check, naming the affected services.
+     */
+    private Optional<Finding> nodeProblem(String key, String name) {
+        HealthCheck worst = worstCheck(CatalogTable.nodeChecks(state, key));
         if (worst == null) {
             return Optional.empty();
         }
-        Trouble trouble = trouble(worst);
-        Set<String> lost = lostWith.getOrDefault(key, new TreeSet<>());
-        List<String> down = lost.stream().filter(this::isDown).toList();
-        List<String> degraded = new ArrayList<>(trouble == Trouble.WARNING ? Set.of() : lost);
-        degraded.removeAll(down);
+        Trouble condition = condition(worst);
+        Set<String> affected = affectedServices.getOrDefault(key, new TreeSet<>());
+        List<String> down = affected.stream().filter(this::isDown).toList();
+        List<String> reduced = new ArrayList<>(condition == Trouble.WARNING ? Set.of() : affected);
+        reduced.removeAll(down);
         Cause cause = cause(worst, List.of());
         return Optional.of(
                 new Finding(
                         !down.isEmpty() ? DOWN : worst.isMaintenance() ? MAINTENANCE : DEGRADED,
                         Subject.NODE,
                         name,
-                        Wording.node(name, trouble, cause, down, degraded),
+                        Wording.node(name, condition, cause, down, reduced),
                         worst.since(),
                         0,
                         0,
-                        // The finding about the servers names it.
-                        lost.isEmpty() && servers.absent().containsKey(name),
+                        // The problem of the servers already names an unavailable server.
+                        affected.isEmpty() && servers.unavailable().containsKey(name),
                         List.of(cause)));
     }
 }

@@ -20,93 +20,105 @@ import registry.server.leader.Members;
 import registry.server.leader.Members.Peer;
 
 /**
- * Finds what agents tell of themselves by gossip: certificates that are about to expire, services
- * and nodes that they can't register, and warnings about their machines.
+ * Reports the problems that agents publish through gossip: expiring certificates, failed
+ * registrations, and warnings about their hosts.
  */
 final class MemberFindings {
-    /** Certificates are due when a tenth of their life is left, but not earlier than that. */
-    private static final Duration EARLIEST = Duration.ofDays(30);
+    /**
+     * A certificate is reported in the last tenth of its lifetime, but at most this long before it
+     * expires.
+     */
+    private static final Duration MAX_EXPIRY_NOTICE = Duration.ofDays(30);
 
     private MemberFindings() {}
 
-    private record Expiry(String node, Instant due, Instant end) {}
+    private record Expiry(String node, Instant warnAt, Instant expiresAt) {}
 
-    /**
-     * @param caller only what it may read is named
-     */
+    /** Returns the problems of the nodes and services that the caller may read. */
     static List<Finding> of(List<Peer> members, Authorizer caller, Instant now) {
         List<Peer> alive =
                 members.stream().filter(each -> each.state() == Members.State.ALIVE).toList();
-        List<Finding> found = new ArrayList<>(certificates(alive, caller, now));
-        found.addAll(refusals(alive, caller));
-        found.addAll(warnings(members, caller));
-        return found;
+        List<Finding> problems = new ArrayList<>(certificates(alive, caller, now));
+        problems.addAll(failedRegistrations(alive, caller));
+        problems.addAll(warnings(members, caller));
+        return problems;
     }
 
     private static List<Finding> certificates(List<Peer> alive, Authorizer caller, Instant now) {
-        List<Finding> found = new ArrayList<>();
+        List<Finding> problems = new ArrayList<>();
         for (String fact : List.of(Members.CERTIFICATE, Members.AUTHORITY)) {
             alive.stream()
                     .filter(each -> caller.allows(Right.read(Resource.NODE, each.name())))
                     .flatMap(each -> expiry(each, fact))
-                    .filter(each -> !each.due().isAfter(now))
-                    .sorted(Comparator.comparing(Expiry::end))
-                    .collect(Collectors.partitioningBy(each -> each.end().isAfter(now)))
-                    .forEach((valid, due) -> {
-                        if (!due.isEmpty()) {
-                            found.add(certificates(fact.equals(Members.AUTHORITY), valid, due));
+                    .filter(each -> !each.warnAt().isAfter(now))
+                    .sorted(Comparator.comparing(Expiry::expiresAt))
+                    .collect(Collectors.partitioningBy(each -> each.expiresAt().isAfter(now)))
+                    .forEach((valid, expiring) -> {
+                        if (!expiring.isEmpty()) {
+                            problems.add(
+                                    certificates(fact.equals(Members.AUTHORITY), valid, expiring));
                         }
                     });
         }
-        return found;
+        return problems;
     }
 
-    private static Finding certificates(boolean authorities, boolean valid, List<Expiry> due) {
-        Expiry first = due.getFirst();
-        List<String> nodes = due.stream().map(Expiry::node).toList();
-        String text = Wording.certificates(authorities, nodes, valid ? first.end() : null);
-        Instant since = valid ? first.due() : first.end();
-        return Finding.of(State.DEGRADED, Subject.SERVERS, "", text, since);
+    private static Finding certificates(boolean isCa, boolean valid, List<Expiry> expiring) {
+        Expiry first = expiring.getFirst();
+        List<String> nodes = expiring.stream().map(Expiry::node).toList();
+        String message = Wording.certificates(isCa, nodes, valid ? first.expiresAt() : null);
+        Instant since = valid ? first.warnAt() : first.expiresAt();
+        return Finding.of(State.DEGRADED, Subject.SERVERS, "", message, since);
     }
 
-    /** Nothing when the member says nothing of that kind. */
+    /**
+     * Parses a validity period of the form START/END. Returns an empty stream if the member has not
+     * published a valid one.
+     */
     private static Stream<Expiry> expiry(Peer member, String fact) {
         String[] times = member.facts().getOrDefault(fact, "").split("/", 2);
         try {
-            Instant end = Instant.parse(times[times.length - 1]);
-            Duration tenth = Duration.between(Instant.parse(times[0]), end).dividedBy(10);
-            Duration before = tenth.compareTo(EARLIEST) < 0 ? tenth : EARLIEST;
-            return Stream.of(new Expiry(member.name(), end.minus(before), end));
-        } catch (DateTimeException notTold) {
+            Instant expiresAt = Instant.parse(times[times.length - 1]);
+            Duration tenthOfLifetime =
+                    Duration.between(Instant.parse(times[0]), expiresAt).dividedBy(10);
+            Duration notice =
+                    tenthOfLifetime.compareTo(MAX_EXPIRY_NOTICE) < 0
+                            ? tenthOfLifetime
+                            : MAX_EXPIRY_NOTICE;
+            return Stream.of(new Expiry(member.name(), expiresAt.minus(notice), expiresAt));
+        } catch (DateTimeException notPublished) {
             return Stream.of();
         }
     }
 
-    private static List<Finding> refusals(List<Peer> alive, Authorizer caller) {
-        List<Finding> found = new ArrayList<>();
-        Map<List<String>, List<String>> refused = new LinkedHashMap<>();
+    private static List<Finding> failedRegistrations(List<Peer> alive, Authorizer caller) {
+        List<Finding> problems = new ArrayList<>();
+        Map<List<String>, List<String>> nodesByFailure = new LinkedHashMap<>();
         for (Peer member : alive) {
             member.facts()
-                    .forEach((fact, why) -> {
+                    .forEach((fact, reason) -> {
                         String service = fact.replaceFirst("^" + Members.REFUSED, "");
                         Right needed =
                                 service.isEmpty()
                                         ? Right.read(Resource.NODE, member.name())
                                         : Right.read(Resource.SERVICE, service);
                         if (fact.startsWith(Members.REFUSED) && caller.allows(needed)) {
-                            refused.computeIfAbsent(List.of(service, why), _ -> new ArrayList<>())
+                            nodesByFailure
+                                    .computeIfAbsent(
+                                            List.of(service, reason), _ -> new ArrayList<>())
                                     .add(member.name());
                         }
                     });
         }
-        refused.forEach((what, nodes) -> {
-            String text = Wording.refused(what.getFirst(), nodes, what.getLast());
-            found.add(Finding.of(State.DEGRADED, Subject.SERVICE, "", text, null));
+        nodesByFailure.forEach((failure, nodes) -> {
+            String message =
+                    Wording.registrationFailed(failure.getFirst(), nodes, failure.getLast());
+            problems.add(Finding.of(State.DEGRADED, Subject.SERVICE, "", message, null));
         });
-        return found;
+        return problems;
     }
 
-    /** The last warning of a failed agent may be why it ended. */
+    /** Returns the warnings of live and failed members. A last warning may explain the failure. */
     private static List<Finding> warnings(List<Peer> members, Authorizer caller) {
         return members.stream()
                 .filter(each ->
@@ -116,12 +128,12 @@ final class MemberFindings {
                         each.facts().entrySet().stream()
                                 .filter(fact -> fact.getKey().startsWith(Members.WARNING))
                                 .map(fact -> each.name() + ": " + fact.getValue())
-                                .map(text ->
+                                .map(message ->
                                         Finding.of(
                                                 State.DEGRADED,
                                                 Subject.NODE,
                                                 each.name(),
-                                                text,
+                                                message,
                                                 null)))
                 .toList();
     }

@@ -1,6 +1,4 @@
-/**
- * How the cluster is: one judgement for the web page, the command line, the metrics and the log.
- */
+/** Computes the health summary that the web UI, the CLI, the metrics and the log report. */
 @NullMarked
 package registry.server.judgement;
 

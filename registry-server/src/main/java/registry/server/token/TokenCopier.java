@@ -203,7 +203,7 @@ public final class TokenCopier implements AutoCloseable {
             return List.of();
         }
         String text =
-                "Tokens and policies of datacenter %s are not copied: %s"
+                "Failed to replicate ACL tokens and policies from datacenter %s: %s"
                         .formatted(primary.name(), error);
         return List.of(Finding.of(State.DEGRADED, Subject.SERVERS, "", text, since()));
     }

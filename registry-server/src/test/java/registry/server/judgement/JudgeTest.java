@@ -27,21 +27,21 @@ import registry.server.leader.Members;
 import registry.server.rpc.ServerRequest;
 import registry.server.state.State;
 
-/** What is said about the cluster in which situation. */
+/** Tests the states and messages of the health summary. */
 class JudgeTest {
     @AutoClose private final TestServer test = new TestServer();
     private String session = "";
 
     /**
-     * Each case: instances as {@code SERVICE@NODE=STATE}, nodes as {@code NODE=STATE}. Then the
-     * state of the whole, and the sentence on top.
+     * Each row lists instances as {@code SERVICE@NODE=STATE} and nodes as {@code NODE=STATE},
+     * followed by the expected state and headline.
      */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
             textBlock =
                     """
-                    | healthy | No service is registered yet
+                    | healthy | No services are registered
                     web@a=passing web@b=passing | healthy | Cluster is healthy
                     web@a=critical web@b=critical | down | web is down
                     web@a=critical web@b=passing web@c=passing | degraded | web is degraded
@@ -49,37 +49,40 @@ class JudgeTest {
                     web@a=critical web@b=maintenance | down | web is down
                     web@a=maintenance web@b=maintenance | down | web is down
                     web@a=maintenance web@b=passing | maintenance | web is partly in maintenance
-                    web@a=flapping web@b=critical | flapping | web flaps
-                    web@a=flapping web@b=passing | flapping | web flaps
-                    web@a=flapping-down web@b=passing | flapping | web flaps
+                    web@a=flapping web@b=critical | flapping | web is flapping
+                    web@a=flapping web@b=passing | flapping | web is flapping
+                    web@a=flapping-down web@b=passing | flapping | web is flapping
                     web@a=flapping-down web@b=critical | down | web is down
-                    web@a=passing a=flapping | flapping | a comes and goes: web has fewer instances at times
+                    web@a=passing a=flapping | flapping | Node a is intermittently unreachable: web has fewer healthy instances at times
                     web@a=critical db@a=critical api@b=critical api@c=passing | down | db and web are down
                     a1@n=critical a2@n=critical a3@n=critical a4@n=critical a5@n=critical a6@n=critical | down | a1, a2, a3, a4 and 2 more are down
                     web@a=passing web@b=passing db@a=passing a=critical | down | db is down
-                    web@a=passing web@b=passing a=critical | degraded | a is unreachable: web has fewer instances
+                    web@a=passing web@b=passing a=critical | degraded | Node a is unreachable: web has fewer healthy instances
                     web@a=passing a=maintenance | down | web is down
-                    web@b=passing a=critical | degraded | a is unreachable
+                    web@b=passing a=critical | degraded | Node a is unreachable
                     consul@a=critical web@b=passing | healthy | Cluster is healthy
                     """)
-    void aSite(String given, String state, String text) {
+    void derivesStateAndHeadlineFromChecks(String given, String state, String text) {
         register(given == null ? "" : given);
-        Judgement judgement = judge();
-        assertThat(judgement.state().word()).isEqualTo(state);
-        assertThat(judgement.message()).isEqualTo(text);
+        Judgement summary = summary();
+        assertThat(summary.state().jsonValue()).isEqualTo(state);
+        assertThat(summary.message()).isEqualTo(text);
     }
 
     @BeforeEach
-    void theServerLives() {
+    void addLiveServer() {
         test.members.put("n1", "127.0.0.1", 8300, Members.State.ALIVE, "id-1");
     }
 
     private void register(String given) {
         for (String part : given.split(" ")) {
             if (!part.isEmpty()) {
-                String[] what = part.split("[@=]");
-                boolean service = what.length == 3;
-                register(service ? what[0] : "", what[what.length - 2], what[what.length - 1]);
+                String[] fields = part.split("[@=]");
+                boolean service = fields.length == 3;
+                register(
+                        service ? fields[0] : "",
+                        fields[fields.length - 2],
+                        fields[fields.length - 1]);
             }
         }
     }
@@ -116,133 +119,143 @@ class JudgeTest {
         }
     }
 
-    private Judgement judge(String... params) {
+    private Judgement summary(String... params) {
         return Json.read(
                 test.text(ServerRequest.HEALTH_SUMMARY, "", params).getBytes(UTF_8),
                 Judgement.class);
     }
 
-    private static List<String> texts(Judgement judgement) {
-        return judgement.problems().stream()
-                .filter(finding -> !finding.suppressed())
+    private static List<String> messages(Judgement summary) {
+        return summary.problems().stream()
+                .filter(problem -> !problem.suppressed())
                 .map(Finding::message)
                 .toList();
     }
 
     @Test
-    void theWorstComesFirstAndADeadNodeNamesWhatItTookAlong() {
+    void sortsBySeverityAndNamesServicesOfUnreachableNode() {
         register("api@a=passing api@b=passing search@a=passing shop@a=passing shop@b=critical");
         register("shop@c=passing zoo@b=maintenance zoo@c=passing a=critical");
         register("docs@b=passing docs@c=passing docs@d=passing docs@e=warning");
-        assertThat(texts(judge()))
+        assertThat(messages(summary()))
                 .containsExactly(
-                        "search is down: 0 of 1 instance healthy",
-                        "a is unreachable: search is down; api and shop have fewer instances",
-                        "shop is degraded: 1 of 3 instances healthy",
-                        "docs is degraded: 3 of 4 instances healthy, 1 warns",
-                        "zoo is partly in maintenance: 1 of 2 instances healthy, 1 in maintenance");
+                        "search is down: 0 of 1 instance passing",
+                        "Node a is unreachable: search is down; api and shop have fewer healthy instances",
+                        "shop is degraded: 1 of 3 instances passing",
+                        "docs is degraded: 3 of 4 instances passing, 1 warning",
+                        "zoo is partly in maintenance: 1 of 2 instances passing, 1 in maintenance");
     }
 
     @Test
-    void anAgentThatHasLeftAndComeBackDoesNotFlap() {
+    void doesNotCountReregistrationAsFlapping() {
         for (int i = 0; i < 6; i++) {
             test.deregister("{\"Node\": \"a\"}");
             register("a=passing web@a=passing");
         }
-        assertThat(judge().message()).isEqualTo("Cluster is healthy");
+        assertThat(summary().message()).isEqualTo("Cluster is healthy");
     }
 
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
-            quoteCharacter = '"',
+            quoteCharacter = '`',
             textBlock =
                     """
-                    _node_maintenance | on a: registry maint -disable
-                    _service_maintenance:x'; y | on a: registry maint -disable -service='x'\\''; y'
-                    serfHealth | if the machine runs, journalctl -u registry there says why; gone for good? registry force-leave a
-                    http | on a: curl -X PUT http://127.0.0.1:8500/v1/agent/check/run/http runs the check now
+                    _node_maintenance | To end maintenance, run on a: registry maint -disable
+                    _service_maintenance:x'; y | To end maintenance, run on a: registry maint -disable -service='x'\\''; y'
+                    serfHealth | Check the agent's log on a: journalctl -u registry. To remove the node permanently: registry force-leave a
+                    http | To repeat the check now, run on a: curl -X PUT -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" http://127.0.0.1:8500/v1/agent/check/run/http
                     """)
-    void aCauseHasWhatToDo(String check, String remediation) {
+    void suggestsRemediationForFailingCheck(String check, String remediation) {
         test.registerAsAgent(
                 """
                 {"Node": "a", "Address": "x", "Checks": [{"CheckID": "%s", "Status": "critical", "Interval": "10s"}]}
                 """
                         .formatted(check));
-        assertThat(judge().problems().getFirst().causes().getFirst().remediation())
+        assertThat(summary().problems().getFirst().causes().getFirst().remediation())
                 .isEqualTo(remediation);
     }
 
     @Test
-    void aServiceHasItsCausesAlsoWhenItIsWell() {
+    void listsCausesAndIncludesRequestedHealthyService() {
         register("web@a=flapping web@b=maintenance web@c=passing db@c=passing");
-        Finding web = judge().problems().getFirst();
+        Finding web = summary().problems().getFirst();
         assertThat(web.causes())
                 .extracting(cause -> cause.checkId() + " " + cause.output() + " " + cause.changes())
                 .containsExactlyInAnyOrder(
                         "check:web no 4 5", "_service_maintenance:web new disk 0");
-        assertThat(judge("service=DB").problems())
+        assertThat(summary("service=DB").problems())
                 .extracting(Finding::message)
-                .contains("db is healthy: 1 of 1 instance healthy");
+                .contains(
+                        "db is healthy: 1 of 1 instance passing",
+                        "web is flapping: 1 of 3 instances passing, 1 in maintenance, 1 flapping");
     }
 
     @Test
-    void haproxyCountsAsWhatItsCompanionReports() {
+    void reportsProblemsFromHaproxyStatusReport() {
         register("web@a=passing");
         String row = "{\"service\":\"web\",\"up\":%d,\"stale\":false,\"differences\":[%s]}";
-        assertThat(haproxy("", row.formatted(1, ""))).isEqualTo("Cluster is healthy");
-        assertThat(haproxy("\"problem\":\"HAProxy does not answer\",", ""))
+        assertThat(headlineAfterReport("", row.formatted(1, ""))).isEqualTo("Cluster is healthy");
+        assertThat(headlineAfterReport("\"problem\":\"HAProxy does not answer\",", ""))
                 .isEqualTo("HAProxy on lb has a problem: HAProxy does not answer");
-        assertThat(judge().state()).isEqualTo(Judgement.State.DOWN);
-        haproxy("\"serving\":true,\"problem\":\"can't load the configuration\",", "");
-        assertThat(judge().state()).isEqualTo(Judgement.State.DEGRADED);
-        assertThat(haproxy("", row.formatted(0, "{}")))
-                .isEqualTo("HAProxy on lb has no instance of web");
-        assertThat(judge().state()).isEqualTo(Judgement.State.DOWN);
+        assertThat(summary().state()).isEqualTo(Judgement.State.DOWN);
+        headlineAfterReport("\"serving\":true,\"problem\":\"can't load the configuration\",", "");
+        assertThat(summary().state()).isEqualTo(Judgement.State.DEGRADED);
+        assertThat(headlineAfterReport("", row.formatted(0, "{}")))
+                .isEqualTo("HAProxy on lb has no available instance of web");
+        assertThat(summary().state()).isEqualTo(Judgement.State.DOWN);
         String down = "{\"server\":\"a/web\",\"state\":\"down\",\"reason\":\"can't connect\"}";
-        assertThat(haproxy("", row.formatted(0, down)))
-                .isEqualTo("HAProxy on lb has no instance of web (a/web is down: can't connect)");
-        assertThat(haproxy("", row.replace("web", "wbe").formatted(0, "")))
-                .isEqualTo("HAProxy on lb has no instance of wbe (nobody has registered it)");
-        assertThat(judge().state()).isEqualTo(Judgement.State.DEGRADED);
-        assertThat(haproxy("", row.formatted(1, "{}")))
-                .isEqualTo("HAProxy on lb differs from the catalogue: web");
+        assertThat(headlineAfterReport("", row.formatted(0, down)))
+                .isEqualTo(
+                        "HAProxy on lb has no available instance of web (a/web is down: can't connect)");
+        assertThat(headlineAfterReport("", row.replace("web", "wbe").formatted(0, "")))
+                .isEqualTo(
+                        "HAProxy on lb has no available instance of wbe (the service is not registered)");
+        assertThat(summary().state()).isEqualTo(Judgement.State.DEGRADED);
+        assertThat(headlineAfterReport("", row.formatted(1, "{}")))
+                .isEqualTo("HAProxy on lb has backends that differ from the catalog: web");
         String failing =
                 "{\"service\":\"web\",\"up\":1,\"failedPercent\":%d,\"failingServers\":[%s]}";
-        assertThat(haproxy("", failing.formatted(40, ""))).isEqualTo("web is degraded");
-        assertThat(haproxy("", failing.formatted(100, "\"a/web\""))).isEqualTo("web is down");
-        assertThat(texts(judge()))
-                .containsExactly("web is down: all requests through HAProxy on lb fail (a/web)");
-        String ends = "\"expiringCertificates\":{\"/shop.pem\":\"%s-01-01T00:00:00Z\"},";
-        assertThat(haproxy(ends.formatted(2026), ""))
+        assertThat(headlineAfterReport("", failing.formatted(40, ""))).isEqualTo("web is degraded");
+        assertThat(headlineAfterReport("", failing.formatted(100, "\"a/web\"")))
+                .isEqualTo("web is down");
+        assertThat(messages(summary()))
+                .containsExactly(
+                        "web is down: all requests through HAProxy on lb are failing (a/web)");
+        String expiring = "\"expiringCertificates\":{\"/shop.pem\":\"%s-01-01T00:00:00Z\"},";
+        assertThat(headlineAfterReport(expiring.formatted(2026), ""))
                 .isEqualTo("HAProxy on lb has an expired certificate: /shop.pem");
-        assertThat(haproxy(ends.formatted(2999), ""))
+        assertThat(headlineAfterReport(expiring.formatted(2999), ""))
                 .isEqualTo("HAProxy on lb has a certificate that expires soon: /shop.pem");
-        assertThat(haproxy("\"inSync\":false,\"reportedAt\":\"2026-01-01T00:00:00Z\",", ""))
-                .isEqualTo("HAProxy on lb does not follow the catalogue");
+        assertThat(
+                        headlineAfterReport(
+                                "\"inSync\":false,\"reportedAt\":\"2026-01-01T00:00:00Z\",", ""))
+                .startsWith("HAProxy on lb is out of sync: ");
     }
 
     @Test
-    void anotherDatacenterServesInPlaceOfDeadInstances() {
+    void reportsDegradedWhenHaproxyFailsOverToAnotherDatacenter() {
         register("web@a=critical");
         String row =
                 """
                 {"service":"web","datacenter":%s,"backup":%s,"up":0,"stale":%s,"failedPercent":%d}\
                 """;
-        assertThat(haproxy("", row.formatted(null, "\"dc2\"", true, 0)))
+        assertThat(headlineAfterReport("", row.formatted(null, "\"dc2\"", true, 0)))
                 .isEqualTo("web is degraded");
-        assertThat(texts(judge()))
+        assertThat(messages(summary()))
                 .containsExactly(
-                        "web is degraded: dc2 serves its requests, 0 of 1 instance healthy");
-        assertThat(haproxy("", row.formatted(null, "\"dc2\"", true, 100))).isEqualTo("web is down");
-        assertThat(haproxy("", row.formatted(null, null, true, 0))).isEqualTo("web is down");
+                        "web is degraded: 0 of 1 instance passing; HAProxy has failed over to dc2");
+        assertThat(headlineAfterReport("", row.formatted(null, "\"dc2\"", true, 100)))
+                .isEqualTo("web is down");
+        assertThat(headlineAfterReport("", row.formatted(null, null, true, 0)))
+                .isEqualTo("web is down");
         register("web@a=passing");
-        assertThat(haproxy("", row.formatted("\"dc2\"", null, false, 0)))
-                .isEqualTo("HAProxy on lb has no instance of web in dc2");
-        assertThat(judge().state()).isEqualTo(Judgement.State.DEGRADED);
+        assertThat(headlineAfterReport("", row.formatted("\"dc2\"", null, false, 0)))
+                .isEqualTo("HAProxy on lb has no available instance of web in dc2");
+        assertThat(summary().state()).isEqualTo(Judgement.State.DEGRADED);
     }
 
-    private String haproxy(String problem, String services) {
+    private String headlineAfterReport(String problem, String services) {
         String report = "{\"node\":\"lb\",%s\"services\":[%s]}".formatted(problem, services);
         if (session.isEmpty()) {
             session = test.begin(new Session("", "", "a", 0, "delete", "", List.of(), null, 0, 0));
@@ -255,29 +268,32 @@ class JudgeTest {
                         0,
                         0,
                         session));
-        return judge().message();
+        return summary().message();
     }
 
-    /** HAProxy goes on without its companion, but not without its machine. */
+    /**
+     * HAProxy keeps serving without registry-haproxy, so it is down only if its host is unreachable
+     * or its last report says so.
+     */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
             textBlock =
                     """
-                    passing  | 60 |        | 80000 |                     | degraded | no longer reports
+                    passing  | 60 |        | 80000 |                     | degraded | may be out of date
                     passing  | 60 |        | 90000 |                     | healthy   |
                     passing  | 20 |        | 60    |                     | healthy   |
                     passing  | 60 |        | 60    | "problem":"frozen","problemSince":"2026-01-01T00:00:00Z", | down     | has a problem: frozen
-                    critical | 60 | silent | 60    |                     | down     | is cut off
-                    critical | 60 | ended  | 60    |                     | degraded | no longer reports
+                    critical | 60 | silent | 60    |                     | down     | is unreachable
+                    critical | 60 | ended  | 60    |                     | degraded | may be out of date
                              |    |        | 60    |                     | healthy   |
-                             |    |        | 120   |                     | degraded | no longer reports
+                             |    |        | 120   |                     | degraded | may be out of date
                     """)
-    void aCompanionDoesNotReport(
+    void evaluatesHaproxyThatStoppedReporting(
             String agent,
             Integer agentSince,
             String member,
-            int silent,
+            int reportAgeSeconds,
             String problem,
             String state,
             String text) {
@@ -291,29 +307,30 @@ class JudgeTest {
         String report =
                 "{\"node\":\"lb\",%s\"reportedAt\":\"%s\"}"
                         .formatted(
-                                problem == null ? "" : problem, Instant.now().minusSeconds(silent));
+                                problem == null ? "" : problem,
+                                Instant.now().minusSeconds(reportAgeSeconds));
         if (member != null) {
             Map<String, String> facts = member.equals("ended") ? Map.of("ended", "1") : Map.of();
             test.members.put("lb", "10.0.0.9", 0, Members.State.FAILED, "id-9", facts);
         }
         test.put("registry-haproxy/lb/x", report);
         List<Finding> found =
-                judge().problems().stream()
+                summary().problems().stream()
                         .filter(each -> each.kind() == Judgement.Subject.HAPROXY)
                         .toList();
         if (text == null) {
             assertThat(found).isEmpty();
         } else {
-            assertThat(found.getFirst().state().word()).isEqualTo(state);
+            assertThat(found.getFirst().state().jsonValue()).isEqualTo(state);
             assertThat(found.getFirst().message()).startsWith("HAProxy on lb " + text);
             assertThat(found.getFirst().since()).isNotNull();
         }
     }
 
     @Test
-    void whatIsNoReportSaysNothing() {
+    void ignoresValueThatIsNotAReport() {
         test.put("registry-haproxy/lb/x", "not JSON");
-        assertThat(judge().message()).isEqualTo("No service is registered yet");
+        assertThat(summary().message()).isEqualTo("No services are registered");
     }
 
     @ParameterizedTest
@@ -321,32 +338,34 @@ class JudgeTest {
             delimiter = '|',
             textBlock =
                     """
-                    true  | 3 | s3          | s3 is unreachable: if one more server fails, nothing can be changed
-                    true  | 5 | s3          | s3 is unreachable: 4 of 5 servers are left, 1 may fail
-                    true  | 5 | s3 s4=OUT_OF_STEP | s3 is unreachable; s4 is running, but out of step: see the log there: if one more server fails, nothing can be changed
-                    false | 3 | s1 s3       | The servers have no leader: 1 of 3 answers, 2 are needed. s1 and s3 are unreachable: start one of them, or look at the network between
-                    false | 2 | s1          | The servers have no leader: 1 of 2 answers, 2 are needed. s1 is unreachable: start it, or look at the network between
-                    false | 3 | s1=WITHOUT_DATA s3 | The servers have no leader: 1 of 3 answers, 2 are needed. s3 is unreachable; s1 is running without data: start it, or look at the network between
-                    false | 3 |             | The servers have no leader, although 3 of 3 run: their logs say why
-                    false | 3 | at=10.0.0.1:8300 | The servers have no leader that answers: no connection to 10.0.0.1:8300, is the port open?
-                    true  | 3 | s3=CLOSED   | s3 is not reached by the leader at port 8300 (ports.server): if one more server fails, nothing can be changed
-                    false | 0 |             | The servers have no leader yet: they wait for each other (bootstrap_expect)
+                    true  | 3 | s3 | Server s3 is unreachable: 2 of 3 servers are available, and one more failure will cause a loss of quorum. Start s3, or check the network
+                    true  | 5 | s3 | Server s3 is unreachable: 4 of 5 servers are available, and the cluster can tolerate 1 more failure. Start s3, or check the network
+                    true  | 5 | s3 s4=UNHEALTHY | Server s3 is unreachable. Server s4 is running but unhealthy: 3 of 5 servers are available, and one more failure will cause a loss of quorum. Start s3, or check the network. Check the log on s4: journalctl -u registry
+                    false | 3 | s1 s3 | The cluster has no leader: 1 of 3 servers is available, but a quorum requires 2. Servers s1 and s3 are unreachable. Start s1 and s3, or check the network
+                    false | 2 | s1 | The cluster has no leader: 1 of 2 servers is available, but a quorum requires 2. Server s1 is unreachable. Start s1, or check the network
+                    false | 3 | s1=DATA_LOST s3 | The cluster has no leader: 1 of 3 servers is available, but a quorum requires 2. Server s3 is unreachable. Server s1 is running without the previous Raft data. Start s3, or check the network. Check the log on s1: journalctl -u registry
+                    false | 3 | | The cluster has no leader: 3 of 3 servers are available, but no election has succeeded. Check the server logs: journalctl -u registry
+                    false | 3 | at=10.0.0.1:8300 | The cluster has no reachable leader: cannot connect to 10.0.0.1:8300. Check that the firewall allows connections to this port
+                    true  | 3 | s3=DISCONNECTED | Server s3 is not accepting connections from the leader: 2 of 3 servers are available, and one more failure will cause a loss of quorum. Check that the server port (ports.server, default 8300) is open on s3
+                    false | 0 | | The cluster has no leader: the servers are waiting to bootstrap. Check that as many servers as bootstrap_expect requires have joined: registry members
                     """)
-    void servers(boolean leader, int count, String silent, String text) {
+    void describesLeaderAndQuorum(boolean leader, int count, String unavailable, String text) {
         var absent = new TreeMap<String, Absent>();
-        var closed = new TreeSet<String>();
-        for (String each : silent == null ? new String[0] : silent.split(" ")) {
-            String[] how = (each + "=UNREACHABLE").split("=");
-            if (how[0].equals("at")) {
-                closed.add(how[1]);
+        var disconnected = new TreeSet<String>();
+        for (String each : unavailable == null ? new String[0] : unavailable.split(" ")) {
+            String[] nameAndReason = (each + "=UNREACHABLE").split("=");
+            if (nameAndReason[0].equals("at")) {
+                disconnected.add(nameAndReason[1]);
             } else {
-                absent.put(how[0], new Absent(Absence.valueOf(how[1]), Instant.EPOCH));
+                absent.put(
+                        nameAndReason[0],
+                        new Absent(Absence.valueOf(nameAndReason[1]), Instant.EPOCH));
             }
         }
-        var servers = new Judge.Servers(leader, count, absent, closed);
-        Judgement judgement =
-                new Judge(State.empty(), servers, Set.of(), Instant.now(), "").judgement(List.of());
-        assertThat(judgement.message()).isEqualTo(text);
-        assertThat(judgement.leader()).isEqualTo(leader);
+        var servers = new Judge.Servers(leader, count, absent, disconnected);
+        Judgement summary =
+                new Judge(State.empty(), servers, Set.of(), Instant.now(), "").evaluate(List.of());
+        assertThat(summary.message()).isEqualTo(text);
+        assertThat(summary.leader()).isEqualTo(leader);
     }
 }

@@ -50,7 +50,7 @@ class CatalogMembersTest {
                 assertThat(test.text(ServerRequest.HEALTH_SUMMARY, ""))
                         .startsWith("{\"State\":\"down\"")
                         .contains(
-                                "two clusters",
+                                "Two clusters",
                                 "stray (10.0.0.1)",
                                 "stray-client (10.0.0.1)",
                                 "registry leave"));
