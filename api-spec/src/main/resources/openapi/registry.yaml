@@ -1,113 +1,153 @@
 openapi: 3.1.0
 info:
   title: registry HTTP API
-  version: "1"
+  version: '1'
   license:
     name: Apache-2.0
     identifier: Apache-2.0
-  description: |
-    The HTTP API of a registry agent. It answers as Consul 1.9.8 does, one namespace, ACLs off.
-    A path parameter at the end of a path may contain slashes. Bodies are JSON whatever their Content-Type says; names in
-    them are matched in any case, unknown ones are refused. Errors are plain text. HEAD is answered 405, OPTIONS 200 with
-    an Allow header, on every path. docs/http-api.md tells what holds for all requests.
-    A name, value or parameter that exceeds a limit listed there is rejected with 400.
+  description: |-
+    The HTTP API of a registry agent. It is compatible with Consul 1.9.8; additions are marked "Not in Consul".
+
+    A path parameter at the end of a path can contain slashes. Request bodies are parsed as JSON regardless of their
+    `Content-Type`. Field names are case-insensitive, and unknown fields are rejected. Errors are returned as plain
+    text. Every path returns 405 for `HEAD`, and 200 with an `Allow` header for `OPTIONS`. A name, value or parameter
+    that exceeds a limit is rejected with 400.
+
+    When ACLs are enabled, send a token in the `X-Consul-Token` header, as a bearer token, or in the `token` query
+    parameter. A request without a token uses the agent's default token or the anonymous token. Endpoints that return
+    lists omit the entries that the token may not read.
 servers:
   - url: http://127.0.0.1:8500
+security:
+  - {}
+  - ConsulToken: []
+  - BearerToken: []
+  - QueryToken: []
 tags:
-  - name: catalog
-    description: What the cluster knows of nodes and services
-  - name: health
-    description: Checks, and the instances of a service with theirs
-  - name: kv
-    description: Keys and values
   - name: agent
-    description: The agent that is asked, its services and its checks
-  - name: status
-    description: Who the servers are
-  - name: operator
-    description: The servers' own group, and autopilot
+    x-displayName: Agent
+    description: Manage the agent that receives the request, including its local services and checks.
+  - name: catalog
+    x-displayName: Catalog
+    description: Read and write the nodes and services of the cluster.
+  - name: health
+    x-displayName: Health
+    description: Query health checks and find healthy service instances.
+  - name: kv
+    x-displayName: KV store
+    description: Read, write and lock keys.
+  - name: session
+    x-displayName: Sessions
+    description: Manage the sessions that hold locks on keys.
+  - name: txn
+    x-displayName: Transactions
+    description: Apply several KV and catalog operations atomically.
+  - name: query
+    x-displayName: Prepared queries
+    description: Manage and execute stored service lookups.
+  - name: event
+    x-displayName: Events
+    description: Fire and list user events.
   - name: acl
-    description: Tokens, and what they may do; 401 while access control is off
-  - name: absent
-    description: What clients of Consul may ask and a registry does not have
+    x-displayName: ACLs
+    description: Manage tokens, policies and roles. These endpoints return 401 while ACLs are disabled.
+  - name: status
+    x-displayName: Status
+    description: Read the Raft leader and peers.
+  - name: operator
+    x-displayName: Operator
+    description: Manage Raft peers, Autopilot and the gossip keyring.
+  - name: snapshot
+    x-displayName: Snapshots
+    description: Back up and restore the replicated state.
+  - name: ui
+    x-displayName: Web UI
+    description: Internal endpoints that the web UI uses. They can change between versions.
+  - name: unsupported
+    x-displayName: Unsupported features
+    description: |-
+      Endpoints of Consul features that are not implemented. They return an empty result or an error, so that Consul
+      clients behave predictably.
 paths:
   /v1/catalog/register:
     put:
       operationId: catalogRegister
       tags: [catalog]
-      summary: Register a node, an instance and checks in one step
+      summary: Register a node, service or check
+      description: |-
+        Writes a node and, optionally, a service instance and checks directly to the catalog in one atomic operation.
+        Use it for external services. On a node that runs an agent, use `PUT /v1/agent/service/register` instead,
+        because the agent removes catalog entries that it does not know.
+
+        Required ACL: `node:write`; `service:write` to register a service or a service check.
       parameters:
         - $ref: '#/components/parameters/pretty'
       requestBody:
         required: true
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/CatalogRegistration'
+            schema: {$ref: '#/components/schemas/CatalogRegistration'}
       responses:
         '200':
-          description: Done
+          description: Success.
           content:
             application/json:
-              schema:
-                type: boolean
-        '503':
-          $ref: '#/components/responses/Overloaded'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
-        '413':
-          $ref: '#/components/responses/TooLarge'
+              schema: {type: boolean}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '500': {$ref: '#/components/responses/ServerError'}
+        '503': {$ref: '#/components/responses/Overloaded'}
   /v1/catalog/deregister:
     put:
       operationId: catalogDeregister
       tags: [catalog]
-      summary: Remove a node, an instance or a check
+      summary: Deregister a node, service or check
+      description: |-
+        Removes the service instance or check that the body names. Without `ServiceID` and `CheckID`, removes the node
+        with all of its services and checks.
+
+        Required ACL: `node:write`.
       parameters:
         - $ref: '#/components/parameters/pretty'
       requestBody:
         required: true
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/CatalogDeregistration'
+            schema: {$ref: '#/components/schemas/CatalogDeregistration'}
       responses:
         '200':
-          description: Done
+          description: Success.
           content:
             application/json:
-              schema:
-                type: boolean
-        '503':
-          $ref: '#/components/responses/Overloaded'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
-        '413':
-          $ref: '#/components/responses/TooLarge'
+              schema: {type: boolean}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '500': {$ref: '#/components/responses/ServerError'}
+        '503': {$ref: '#/components/responses/Overloaded'}
   /v1/catalog/datacenters:
     get:
       operationId: catalogDatacenters
       tags: [catalog]
-      summary: Names of the datacenters, the agent's own first, then the nearest
+      summary: List datacenters
+      description: Returns the local datacenter first, followed by the others from nearest to farthest.
       parameters:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: array
-                items: {type: string}
+              schema: {type: array, items: {type: string}}
   /v1/catalog/nodes:
     get:
       operationId: catalogNodes
       tags: [catalog]
-      summary: All nodes
+      summary: List nodes
+      description: 'Required ACL: `node:read`.'
       parameters:
+        - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
         - $ref: '#/components/parameters/wait'
@@ -120,31 +160,27 @@ paths:
         - $ref: '#/components/parameters/near'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
-            X-Consul-Effective-Consistency:
-              $ref: '#/components/headers/X-Consul-Effective-Consistency'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
+            X-Consul-Effective-Consistency: {$ref: '#/components/headers/X-Consul-Effective-Consistency'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/Node'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/Node'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/catalog/services:
     get:
       operationId: catalogServices
       tags: [catalog]
-      summary: Names of services with the tags of their instances
+      summary: List services
+      description: |-
+        Returns a map from each service name to the tags of its instances.
+
+        Required ACL: `service:read`.
       parameters:
         - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/dc'
@@ -159,35 +195,32 @@ paths:
         - $ref: '#/components/parameters/cached'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
-            X-Consul-Effective-Consistency:
-              $ref: '#/components/headers/X-Consul-Effective-Consistency'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
+            X-Consul-Effective-Consistency: {$ref: '#/components/headers/X-Consul-Effective-Consistency'}
           content:
             application/json:
-              schema:
-                type: object
-                additionalProperties:
-                  type: array
-                  items: {type: string}
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: object, additionalProperties: {type: array, items: {type: string}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/catalog/service/{service}:
     parameters:
       - $ref: '#/components/parameters/service'
     get:
       operationId: catalogService
       tags: [catalog]
-      summary: Instances of a service
+      summary: List the instances of a service
+      description: |-
+        Returns all instances regardless of their health. To find healthy instances, use `GET
+        /v1/health/service/{service}`.
+
+        Required ACL: `node:read` and `service:read`.
       parameters:
+        - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
         - $ref: '#/components/parameters/wait'
@@ -202,34 +235,28 @@ paths:
         - $ref: '#/components/parameters/cached'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
-            X-Consul-Effective-Consistency:
-              $ref: '#/components/headers/X-Consul-Effective-Consistency'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
+            X-Consul-Effective-Consistency: {$ref: '#/components/headers/X-Consul-Effective-Consistency'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/CatalogService'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/CatalogService'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/catalog/connect/{service}:
     parameters:
       - $ref: '#/components/parameters/service'
     get:
       operationId: catalogConnect
-      tags: [absent]
-      summary: Instances that speak to a mesh, of which there are none
+      tags: [unsupported]
+      summary: List the mesh instances of a service
+      description: Always returns an empty list, because the service mesh is not supported.
       parameters:
+        - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
         - $ref: '#/components/parameters/wait'
@@ -240,34 +267,30 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/CatalogService'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/CatalogService'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/catalog/node/{node}:
     parameters:
       - $ref: '#/components/parameters/node'
     get:
       operationId: catalogNode
       tags: [catalog]
-      summary: A node and its services by id
-      description: |
-        An unknown node is `null`. A node may be named by its UUID.
+      summary: Read a node and its services
+      description: |-
+        Returns the node and a map of its services by ID, or `null` for an unknown node. The path accepts a node name
+        or a node ID.
+
+        Required ACL: `node:read` and `service:read`.
       parameters:
+        - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
         - $ref: '#/components/parameters/wait'
@@ -278,34 +301,31 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
-            X-Consul-Effective-Consistency:
-              $ref: '#/components/headers/X-Consul-Effective-Consistency'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
+            X-Consul-Effective-Consistency: {$ref: '#/components/headers/X-Consul-Effective-Consistency'}
           content:
             application/json:
               schema:
                 oneOf:
                   - type: 'null'
                   - $ref: '#/components/schemas/NodeServices'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/catalog/node-services/{node}:
     parameters:
       - $ref: '#/components/parameters/node'
     get:
       operationId: catalogNodeServices
       tags: [catalog]
-      summary: A node and a list of its services
+      summary: List the services of a node
+      description: 'Required ACL: `node:read` and `service:read`.'
       parameters:
+        - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
         - $ref: '#/components/parameters/wait'
@@ -316,47 +336,43 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
-            X-Consul-Effective-Consistency:
-              $ref: '#/components/headers/X-Consul-Effective-Consistency'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
+            X-Consul-Effective-Consistency: {$ref: '#/components/headers/X-Consul-Effective-Consistency'}
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/NodeServiceList'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/NodeServiceList'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/catalog/gateway-services/{gateway}:
     parameters:
       - $ref: '#/components/parameters/gateway'
     get:
       operationId: catalogGatewayServices
-      tags: [absent]
-      summary: Services of a gateway, of which there are none
+      tags: [unsupported]
+      summary: List the services of a gateway
+      description: Always returns `null`, because gateways are not supported.
       parameters:
         - $ref: '#/components/parameters/pretty'
         - $ref: '#/components/parameters/dc'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: 'null'
+              schema: {type: 'null'}
   /v1/internal/ui/indexes:
     get:
       operationId: uiIndexes
-      tags: [catalog]
-      summary: When the parts of the state changed last; not in Consul
-      description: A page that shows several of them waits for this one answer, and then reads what has changed.
+      tags: [ui]
+      summary: Read the latest change indexes
+      description: |-
+        Not in Consul. Returns the index of the latest change to each part of the state. The web UI keeps one blocking
+        query on this endpoint and then reloads only the data that changed.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
@@ -368,30 +384,31 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
               schema:
                 type: object
                 properties:
-                  Catalog: {type: integer, format: uint64, description: 'Nodes, services, checks and their history'}
+                  Catalog:
+                    type: integer
+                    format: uint64
+                    description: Index of the latest change to nodes, services, checks or the health history.
                   Keys: {type: integer, format: uint64}
                   Sessions: {type: integer, format: uint64}
-        '500':
-          $ref: '#/components/responses/Refused'
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/internal/ui/nodes:
     get:
       operationId: uiNodes
-      tags: [catalog]
-      summary: All nodes with all that is on them
+      tags: [ui]
+      summary: List nodes with their services and checks
+      description: 'Required ACL: `node:read` and `service:read`.'
       parameters:
+        - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
         - $ref: '#/components/parameters/wait'
@@ -402,31 +419,25 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/UiNode'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/UiNode'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/internal/ui/node/{node}:
     parameters:
       - $ref: '#/components/parameters/node'
     get:
       operationId: uiNode
-      tags: [catalog]
-      summary: A node with all that is on it
+      tags: [ui]
+      summary: Read a node with its services and checks
+      description: 'Required ACL: `node:read` and `service:read`.'
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
@@ -438,30 +449,26 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/UiNode'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '404':
-          $ref: '#/components/responses/Unknown'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/UiNode'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/internal/ui/services:
     get:
       operationId: uiServices
-      tags: [catalog]
-      summary: All services, one line each
+      tags: [ui]
+      summary: List service summaries
+      description: 'Required ACL: `node:read` and `service:read`.'
       parameters:
+        - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
         - $ref: '#/components/parameters/wait'
@@ -472,32 +479,27 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/UiService'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/UiService'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/health/node/{node}:
     parameters:
       - $ref: '#/components/parameters/node'
     get:
       operationId: healthNode
       tags: [health]
-      summary: Checks of a node
+      summary: List the checks of a node
+      description: 'Required ACL: `node:read` and `service:read`.'
       parameters:
+        - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
         - $ref: '#/components/parameters/wait'
@@ -508,34 +510,28 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
-            X-Consul-Effective-Consistency:
-              $ref: '#/components/headers/X-Consul-Effective-Consistency'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
+            X-Consul-Effective-Consistency: {$ref: '#/components/headers/X-Consul-Effective-Consistency'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/HealthCheck'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/HealthCheck'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/health/checks/{service}:
     parameters:
       - $ref: '#/components/parameters/service'
     get:
       operationId: healthChecks
       tags: [health]
-      summary: Checks of a service
+      summary: List the checks of a service
+      description: 'Required ACL: `node:read` and `service:read`.'
       parameters:
+        - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
         - $ref: '#/components/parameters/wait'
@@ -548,34 +544,28 @@ paths:
         - $ref: '#/components/parameters/near'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
-            X-Consul-Effective-Consistency:
-              $ref: '#/components/headers/X-Consul-Effective-Consistency'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
+            X-Consul-Effective-Consistency: {$ref: '#/components/headers/X-Consul-Effective-Consistency'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/HealthCheck'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/HealthCheck'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/health/state/{state}:
     parameters:
       - $ref: '#/components/parameters/state'
     get:
       operationId: healthState
       tags: [health]
-      summary: Checks in a state
+      summary: List checks by status
+      description: 'Required ACL: `node:read` and `service:read`.'
       parameters:
+        - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
         - $ref: '#/components/parameters/wait'
@@ -588,55 +578,53 @@ paths:
         - $ref: '#/components/parameters/near'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
-            X-Consul-Effective-Consistency:
-              $ref: '#/components/headers/X-Consul-Effective-Consistency'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
+            X-Consul-Effective-Consistency: {$ref: '#/components/headers/X-Consul-Effective-Consistency'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/HealthCheck'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/HealthCheck'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/health/summary:
     get:
       operationId: healthSummary
       tags: [health]
-      summary: Whether all is well, and what is not, the worst first
-      description: |
-        Not in Consul. The judgement that the web page, `registry status` and the metrics show. It is made of what the token may see,
-        and answered at once, also without a leader: then with the last known state.
+      summary: Read the cluster health summary
+      description: |-
+        Not in Consul. Returns the overall state of the cluster and its current problems, most severe first. The web
+        UI and `registry status` display this summary. It includes only what the token may read. The request never
+        blocks; without a leader, it returns the last known state.
+
+        Required ACL: `node:read` and `service:read`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/pretty'
-        - {name: service, in: query, description: Name of a service that is reported even if it is well, schema: {type: string}}
+        - name: service
+          in: query
+          description: Name of a service to include even if it is healthy.
+          schema: {type: string}
       responses:
         '200':
-          description: The judgement
+          description: The health summary.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/HealthSummary'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
+              schema: {$ref: '#/components/schemas/HealthSummary'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
   /v1/health/history:
     get:
       operationId: healthHistory
       tags: [health]
-      summary: Changes of health on all nodes, newest first
-      description: |
-        Not in Consul. The last 100 changes of each check and the last 20,000 of all: checks that got another status, instances
-        that were registered or deregistered, nodes whose agent failed or returned.
+      summary: List recent health changes
+      description: |-
+        Not in Consul. Returns check status changes, service registrations and deregistrations, and node failures and
+        recoveries, newest first. The servers keep the last 100 changes of each check and 20,000 changes in total.
+
+        Required ACL: `node:read` and `service:read`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
@@ -646,40 +634,50 @@ paths:
         - $ref: '#/components/parameters/leader'
         - $ref: '#/components/parameters/max_stale'
         - $ref: '#/components/parameters/pretty'
-        - {name: service, in: query, description: Name of a service, schema: {type: string}}
-        - {name: node, in: query, description: Name of a node, schema: {type: string}}
-        - {name: check, in: query, description: ID of a check, schema: {type: string}}
-        - {name: limit, in: query, description: The most changes to return, schema: {type: integer, minimum: 1, default: 100}}
+        - name: service
+          in: query
+          description: Name of the service.
+          schema: {type: string}
+        - name: node
+          in: query
+          description: Name of the node.
+          schema: {type: string}
+        - name: check
+          in: query
+          description: ID of the check.
+          schema: {type: string}
+        - name: limit
+          in: query
+          description: Maximum number of changes to return.
+          schema: {type: integer, minimum: 1, default: 100}
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
-            X-Consul-Effective-Consistency:
-              $ref: '#/components/headers/X-Consul-Effective-Consistency'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
+            X-Consul-Effective-Consistency: {$ref: '#/components/headers/X-Consul-Effective-Consistency'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/HealthChange'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/HealthChange'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/health/service/{service}:
     parameters:
       - $ref: '#/components/parameters/service'
     get:
       operationId: healthService
       tags: [health]
-      summary: Instances of a service with their node and checks
+      summary: List service instances with their health
+      description: |-
+        Returns each instance with its node and with the checks of both. Add `?passing` to return only healthy
+        instances.
+
+        Required ACL: `node:read` and `service:read`.
       parameters:
+        - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
         - $ref: '#/components/parameters/wait'
@@ -694,40 +692,34 @@ paths:
         - name: passing-index
           in: query
           allowEmptyValue: true
-          description: Adds PassingIndex to each entry. Not in Consul
+          description: Adds `PassingIndex` to each entry. Not in Consul.
           schema: {type: string}
         - $ref: '#/components/parameters/near'
         - $ref: '#/components/parameters/cached'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
-            X-Consul-Effective-Consistency:
-              $ref: '#/components/headers/X-Consul-Effective-Consistency'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
+            X-Consul-Effective-Consistency: {$ref: '#/components/headers/X-Consul-Effective-Consistency'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/ServiceEntry'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/ServiceEntry'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/health/connect/{service}:
     parameters:
       - $ref: '#/components/parameters/service'
     get:
       operationId: healthConnect
-      tags: [absent]
-      summary: Instances that speak to a mesh, of which there are none
+      tags: [unsupported]
+      summary: List mesh instances with their health
+      description: Always returns an empty list, because the service mesh is not supported.
       parameters:
+        - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
         - $ref: '#/components/parameters/wait'
@@ -738,32 +730,26 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/ServiceEntry'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/ServiceEntry'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/health/ingress/{service}:
     parameters:
       - $ref: '#/components/parameters/service'
     get:
       operationId: healthIngress
-      tags: [absent]
-      summary: Gateways into a mesh, of which there are none
+      tags: [unsupported]
+      summary: List the ingress gateways of a service
+      description: Always returns an empty list, because gateways are not supported.
       parameters:
+        - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
         - $ref: '#/components/parameters/wait'
@@ -774,33 +760,28 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/ServiceEntry'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/ServiceEntry'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/kv/{key}:
     parameters:
       - $ref: '#/components/parameters/key'
     get:
       operationId: kvGet
       tags: [kv]
-      summary: Read a key, or all below a prefix
-      description: |
-        With `keys` the names below the prefix, with `raw` the bare value as text/plain.
+      summary: Read a key or prefix
+      description: |-
+        Returns a list that contains the key. With `recurse`, returns all keys under the prefix. With `keys`, returns
+        only the key names. With `raw`, returns the value itself as `text/plain`.
+
+        Required ACL: `key:read`; `key:list` for `recurse` and `keys` if `acl.enable_key_list_policy` is set.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
@@ -814,42 +795,41 @@ paths:
         - name: locked
           in: query
           allowEmptyValue: true
-          description: With `recurse` only the keys that a session holds. Not in Consul
+          description: With `recurse`, returns only keys that are locked by a session. Not in Consul.
           schema: {type: string}
         - $ref: '#/components/parameters/keys'
         - $ref: '#/components/parameters/separator'
         - $ref: '#/components/parameters/raw'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
               schema:
-                oneOf:
+                anyOf:
                   - type: array
-                    items:
-                      $ref: '#/components/schemas/KvPair'
+                    items: {$ref: '#/components/schemas/KvPair'}
                   - type: array
                     items: {type: string}
-        '404':
-          $ref: '#/components/responses/NoKey'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+            text/plain:
+              schema: {type: string}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '404': {$ref: '#/components/responses/KeyNotFound'}
+        '500': {$ref: '#/components/responses/ServerError'}
     put:
       operationId: kvPut
       tags: [kv]
-      summary: Write a key
-      description: |
-        `false` when the CAS or the lock failed.
+      summary: Create or update a key
+      description: |-
+        Stores the request body as the value. Returns `false` if the `cas`, `acquire` or `release` condition is not
+        met. These three parameters are mutually exclusive.
+
+        Required ACL: `key:write`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/flags'
@@ -863,23 +843,23 @@ paths:
             schema: {}
       responses:
         '200':
-          description: Done
+          description: Success.
           content:
             application/json:
-              schema:
-                type: boolean
-        '503':
-          $ref: '#/components/responses/Overloaded'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
-        '413':
-          $ref: '#/components/responses/TooLarge'
+              schema: {type: boolean}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '500': {$ref: '#/components/responses/ServerError'}
+        '503': {$ref: '#/components/responses/Overloaded'}
     delete:
       operationId: kvDelete
       tags: [kv]
-      summary: Delete a key, or all below a prefix
+      summary: Delete a key or prefix
+      description: |-
+        Returns `false` if the `cas` condition is not met. `recurse` and `cas` are mutually exclusive.
+
+        Required ACL: `key:write`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/recurse'
@@ -887,50 +867,52 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: Done
+          description: Success.
           content:
             application/json:
-              schema:
-                type: boolean
-        '503':
-          $ref: '#/components/responses/Overloaded'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: boolean}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
+        '503': {$ref: '#/components/responses/Overloaded'}
   /v1/agent/self:
     get:
       operationId: agentSelf
       tags: [agent]
-      summary: The agent, its configuration and figures
+      summary: Read the agent's configuration and statistics
+      description: 'Required ACL: `agent:read`.'
       parameters:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/Self'
+              schema: {$ref: '#/components/schemas/Self'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
   /v1/agent/version:
     get:
       operationId: agentVersion
       tags: [agent]
-      summary: The version whose behaviour is served
+      summary: Read the API version
+      description: Returns the Consul version whose API the agent implements.
       parameters:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/Version'
+              schema: {$ref: '#/components/schemas/Version'}
   /v1/agent/members:
     get:
       operationId: agentMembers
       tags: [agent]
-      summary: Members of the gossip cluster
+      summary: List cluster members
+      description: |-
+        Returns the members of the gossip pool as this agent sees them.
+
+        Required ACL: `node:read`.
       parameters:
         - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/wan'
@@ -938,526 +920,557 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/Member'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: [array, 'null'], items: {$ref: '#/components/schemas/Member'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/join/{address}:
     parameters:
       - $ref: '#/components/parameters/address'
     put:
       operationId: agentJoin
       tags: [agent]
-      summary: Join a cluster through the agent at an address
+      summary: Join a cluster
+      description: |-
+        Makes this agent join the cluster of the agent at the given address.
+
+        Required ACL: `agent:write`.
       responses:
         '200':
-          description: Done
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+          description: Success.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/force-leave/{node}:
     parameters:
       - $ref: '#/components/parameters/node'
     put:
       operationId: agentForceLeave
       tags: [agent]
-      summary: Declare a failed member left
+      summary: Force a failed node to leave
+      description: |-
+        Changes the status of a failed member to `left`.
+
+        Required ACL: `operator:write`.
       parameters:
         - $ref: '#/components/parameters/prune'
       responses:
         '200':
-          description: Done
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+          description: Success.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/leave:
     put:
       operationId: agentLeave
       tags: [agent]
-      summary: Leave the cluster, then end
+      summary: Leave the cluster and shut down
+      description: 'Required ACL: `agent:write`.'
       responses:
         '200':
-          description: Done
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+          description: Success.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/reload:
     put:
       operationId: agentReload
       tags: [agent]
-      summary: Read the configuration again
+      summary: Reload the configuration
+      description: 'Required ACL: `agent:write`.'
       responses:
         '200':
-          description: Done
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+          description: Success.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/maintenance:
     put:
       operationId: agentMaintenance
       tags: [agent]
-      summary: Put the node into maintenance, or back
+      summary: Enable or disable node maintenance mode
+      description: |-
+        A node in maintenance mode has a critical check, which removes all of its service instances from DNS and
+        HAProxy. The mode persists across restarts.
+
+        Required ACL: `node:write`.
       parameters:
         - $ref: '#/components/parameters/enable'
         - $ref: '#/components/parameters/reason'
       responses:
         '200':
-          description: Done
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+          description: Success.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/monitor:
     get:
       operationId: agentMonitor
       tags: [agent]
-      summary: The agent's log as it is written
-      description: |
-        Has no end. Lines that the client does not take in time are dropped, and counted in a line in their place.
+      summary: Stream the agent's log
+      description: |-
+        Streams log lines until the client disconnects. If the client reads too slowly, the agent drops lines and
+        reports how many it dropped.
+
+        Required ACL: `agent:read`.
       parameters:
         - name: loglevel
           in: query
-          description: trace, debug, info, warn or err, in any case; may be below the agent's own
+          description: |-
+            Minimum log level: `trace`, `debug`, `info`, `warn` or `err` (case-insensitive). It can be more verbose
+            than the agent's `log_level`.
           schema: {type: string, default: info}
         - name: logjson
           in: query
-          description: Each line is a JSON object
+          description: Formats each line as a JSON object.
           schema: {type: string}
           allowEmptyValue: true
       responses:
         '200':
-          description: Lines
+          description: A stream of log lines.
           content:
             text/plain:
               schema: {type: string}
-        '400':
-          $ref: '#/components/responses/BadRequest'
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
   /v1/agent/metrics:
     get:
       operationId: agentMetrics
       tags: [agent]
-      summary: What the agent counts and measures (docs/metrics.md)
+      summary: Read the agent's metrics
+      description: |-
+        Returns JSON by default, or the Prometheus text format with `format=prometheus`.
+
+        Required ACL: `agent:read`.
       parameters:
-        - $ref: '#/components/parameters/format'
+        - name: format
+          in: query
+          description: '`prometheus` selects the Prometheus text format.'
+          schema: {type: string}
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/Metrics'
+              schema: {$ref: '#/components/schemas/Metrics'}
             text/plain:
-              schema:
-                description: Prometheus' text format, for `format=prometheus`
-                type: string
-        '415':
-          $ref: '#/components/responses/NoPrometheus'
+              schema: {description: 'The Prometheus text format, returned for `format=prometheus`.', type: string}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '415': {$ref: '#/components/responses/PrometheusDisabled'}
   /v1/agent/host:
     get:
       operationId: agentHost
       tags: [agent]
-      summary: Facts of the machine
+      summary: Read host information
+      description: |-
+        Returns information about the host's memory, CPUs, operating system and disk.
+
+        Required ACL: `operator:read`.
       parameters:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/Host'
+              schema: {$ref: '#/components/schemas/Host'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
   /v1/agent/services:
     get:
       operationId: agentServices
       tags: [agent]
-      summary: Services of this agent by id
+      summary: List local services
+      description: |-
+        Returns a map of the services registered with this agent, by service ID.
+
+        Required ACL: `service:read`.
       parameters:
+        - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: object
-                additionalProperties:
-                  $ref: '#/components/schemas/AgentService'
-        '400':
-          $ref: '#/components/responses/BadRequest'
+              schema: {type: object, additionalProperties: {$ref: '#/components/schemas/AgentService'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
   /v1/agent/service/{id}:
     parameters:
       - $ref: '#/components/parameters/id'
     get:
       operationId: agentService
       tags: [agent]
-      summary: One service of this agent
-      description: |
-        With the hash of the definition that the client knows, the answer waits until it is another.
+      summary: Read a local service
+      description: |-
+        With `hash`, the request blocks until the service definition changes or `wait` elapses.
+
+        Required ACL: `service:read`.
       parameters:
         - $ref: '#/components/parameters/hash'
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
             X-Consul-ContentHash:
-              description: Changes with the definition
+              description: Hash of the service definition. Send it as `hash` to wait for a change.
               schema: {type: string}
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AgentService'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '404':
-          $ref: '#/components/responses/Unknown'
+              schema: {$ref: '#/components/schemas/AgentService'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
   /v1/agent/service/register:
     put:
       operationId: agentServiceRegister
       tags: [agent]
-      summary: Register a service with its checks
+      summary: Register a service
+      description: |-
+        Registers a service instance and its checks with this agent, or updates the instance with the same ID. The
+        agent runs the checks and keeps the catalog in sync.
+
+        Required ACL: `service:write`.
       parameters:
         - $ref: '#/components/parameters/replace_existing_checks'
       requestBody:
         required: true
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/ServiceDefinition'
+            schema: {$ref: '#/components/schemas/ServiceDefinition'}
       responses:
         '200':
-          description: Done
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
-        '413':
-          $ref: '#/components/responses/TooLarge'
+          description: Success.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/service/deregister/{id}:
     parameters:
       - $ref: '#/components/parameters/id'
     put:
       operationId: agentServiceDeregister
       tags: [agent]
-      summary: Remove a service and its checks
+      summary: Deregister a service
+      description: |-
+        Removes the service instance and its checks from this agent and from the catalog.
+
+        Required ACL: `service:write`.
       responses:
         '200':
-          description: Done
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '404':
-          $ref: '#/components/responses/Unknown'
-        '500':
-          $ref: '#/components/responses/Refused'
+          description: Success.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/service/maintenance/{id}:
     parameters:
       - $ref: '#/components/parameters/id'
     put:
       operationId: agentServiceMaintenance
       tags: [agent]
-      summary: Put a service into maintenance, or back
+      summary: Enable or disable service maintenance mode
+      description: |-
+        An instance in maintenance mode has a critical check, which removes it from DNS and HAProxy. The mode persists
+        across restarts.
+
+        Required ACL: `service:write`.
       parameters:
         - $ref: '#/components/parameters/enable'
         - $ref: '#/components/parameters/reason'
       responses:
         '200':
-          description: Done
-        '404':
-          $ref: '#/components/responses/Unknown'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+          description: Success.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/health/service/id/{id}:
     parameters:
       - $ref: '#/components/parameters/id'
     get:
       operationId: agentHealthById
       tags: [agent]
-      summary: How one service of this agent fares
+      summary: Read the health of a local service by ID
+      description: |-
+        The HTTP status reflects the aggregated status of the instance's checks.
+
+        Required ACL: `service:read`.
       parameters:
         - $ref: '#/components/parameters/format'
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: Passing
+          description: The status is passing.
           headers:
             X-Consul-Reason:
-              description: The status word, or why there is none
+              description: The aggregated status, or an error message.
               schema: {type: string}
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/ServiceHealth'
+              schema: {$ref: '#/components/schemas/ServiceHealth'}
+            text/plain:
+              schema: {type: string}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '404':
+          description: The service is not registered with this agent.
+          headers:
+            X-Consul-Reason:
+              description: The aggregated status, or an error message.
+              schema: {type: string}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ServiceHealth'}
             text/plain:
               schema: {type: string}
         '429':
-          description: Warning
+          description: The status is warning.
           headers:
             X-Consul-Reason:
-              description: The status word, or why there is none
+              description: The aggregated status, or an error message.
               schema: {type: string}
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/ServiceHealth'
+              schema: {$ref: '#/components/schemas/ServiceHealth'}
             text/plain:
               schema: {type: string}
+        '500': {$ref: '#/components/responses/ServerError'}
         '503':
-          description: Critical, or in maintenance
+          description: The status is critical, or the service is in maintenance mode.
           headers:
             X-Consul-Reason:
-              description: The status word, or why there is none
+              description: The aggregated status, or an error message.
               schema: {type: string}
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/ServiceHealth'
+              schema: {$ref: '#/components/schemas/ServiceHealth'}
             text/plain:
               schema: {type: string}
-        '404':
-          description: No such service
-          headers:
-            X-Consul-Reason:
-              description: The status word, or why there is none
-              schema: {type: string}
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/ServiceHealth'
-            text/plain:
-              schema: {type: string}
-        '500':
-          $ref: '#/components/responses/Refused'
   /v1/agent/health/service/name/{service}:
     parameters:
       - $ref: '#/components/parameters/service'
     get:
       operationId: agentHealthByName
       tags: [agent]
-      summary: How the instances of a service on this agent fare
+      summary: Read the health of a local service by name
+      description: |-
+        The HTTP status reflects the worst aggregated status among this agent's instances of the service.
+
+        Required ACL: `service:read`.
       parameters:
         - $ref: '#/components/parameters/format'
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: Passing
+          description: The status is passing.
           headers:
             X-Consul-Reason:
-              description: The status word, or why there is none
+              description: The aggregated status, or an error message.
               schema: {type: string}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/ServiceHealth'
+              schema: {type: array, items: {$ref: '#/components/schemas/ServiceHealth'}}
+            text/plain:
+              schema: {type: string}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '404':
+          description: The service is not registered with this agent.
+          headers:
+            X-Consul-Reason:
+              description: The aggregated status, or an error message.
+              schema: {type: string}
+          content:
+            application/json:
+              schema: {type: array, items: {$ref: '#/components/schemas/ServiceHealth'}}
             text/plain:
               schema: {type: string}
         '429':
-          description: Warning
+          description: The status is warning.
           headers:
             X-Consul-Reason:
-              description: The status word, or why there is none
+              description: The aggregated status, or an error message.
               schema: {type: string}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/ServiceHealth'
+              schema: {type: array, items: {$ref: '#/components/schemas/ServiceHealth'}}
             text/plain:
               schema: {type: string}
+        '500': {$ref: '#/components/responses/ServerError'}
         '503':
-          description: Critical, or in maintenance
+          description: The status is critical, or the service is in maintenance mode.
           headers:
             X-Consul-Reason:
-              description: The status word, or why there is none
+              description: The aggregated status, or an error message.
               schema: {type: string}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/ServiceHealth'
+              schema: {type: array, items: {$ref: '#/components/schemas/ServiceHealth'}}
             text/plain:
               schema: {type: string}
-        '404':
-          description: No such service
-          headers:
-            X-Consul-Reason:
-              description: The status word, or why there is none
-              schema: {type: string}
-          content:
-            application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/ServiceHealth'
-            text/plain:
-              schema: {type: string}
-        '500':
-          $ref: '#/components/responses/Refused'
   /v1/agent/checks:
     get:
       operationId: agentChecks
       tags: [agent]
-      summary: Checks of this agent by id
+      summary: List local checks
+      description: |-
+        Returns a map of the checks registered with this agent, by check ID.
+
+        Required ACL: `node:read` for node checks; `service:read` for service checks.
       parameters:
+        - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: object
-                additionalProperties:
-                  $ref: '#/components/schemas/HealthCheck'
-        '400':
-          $ref: '#/components/responses/BadRequest'
+              schema: {type: object, additionalProperties: {$ref: '#/components/schemas/HealthCheck'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
   /v1/agent/check/register:
     put:
       operationId: agentCheckRegister
       tags: [agent]
       summary: Register a check
+      description: 'Required ACL: `node:write` for a node check; `service:write` for a service check.'
       requestBody:
         required: true
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/CheckDefinition'
+            schema: {$ref: '#/components/schemas/CheckDefinition'}
       responses:
         '200':
-          description: Done
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '404':
-          $ref: '#/components/responses/Unknown'
-        '500':
-          $ref: '#/components/responses/Refused'
-        '413':
-          $ref: '#/components/responses/TooLarge'
+          description: Success.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/check/deregister/{id}:
     parameters:
       - $ref: '#/components/parameters/id'
     put:
       operationId: agentCheckDeregister
       tags: [agent]
-      summary: Remove a check
+      summary: Deregister a check
+      description: 'Required ACL: `node:write` for a node check; `service:write` for a service check.'
       responses:
         '200':
-          description: Done
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '404':
-          $ref: '#/components/responses/Unknown'
-        '500':
-          $ref: '#/components/responses/Refused'
+          description: Success.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/check/run/{id}:
     parameters:
       - $ref: '#/components/parameters/id'
     put:
       operationId: agentCheckRun
       tags: [agent]
-      summary: Run a check now
-      description: |
-        Not in Consul. The next run is an interval after this one. Checks without an interval (TTL, alias) are refused.
+      summary: Run a check immediately
+      description: |-
+        Not in Consul. The next scheduled run follows one interval after this run. TTL and alias checks have no
+        interval, so the request is rejected for them.
+
+        Required ACL: `node:write` for a node check; `service:write` for a service check.
       responses:
         '200':
-          description: Begun; the result comes when the check has ended
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '404':
-          $ref: '#/components/responses/Unknown'
+          description: The check has started. Its status is updated when the run finishes.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
   /v1/agent/check/pass/{id}:
     parameters:
       - $ref: '#/components/parameters/id'
     put:
       operationId: agentCheckPass
       tags: [agent]
-      summary: Report a TTL check as passing
+      summary: Set a TTL check to passing
+      description: |-
+        Also resets the TTL.
+
+        Required ACL: `node:write` for a node check; `service:write` for a service check.
       parameters:
         - $ref: '#/components/parameters/note'
       responses:
         '200':
-          description: Done
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+          description: Success.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/check/warn/{id}:
     parameters:
       - $ref: '#/components/parameters/id'
     put:
       operationId: agentCheckWarn
       tags: [agent]
-      summary: Report a TTL check as in warning
+      summary: Set a TTL check to warning
+      description: |-
+        Also resets the TTL.
+
+        Required ACL: `node:write` for a node check; `service:write` for a service check.
       parameters:
         - $ref: '#/components/parameters/note'
       responses:
         '200':
-          description: Done
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+          description: Success.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/check/fail/{id}:
     parameters:
       - $ref: '#/components/parameters/id'
     put:
       operationId: agentCheckFail
       tags: [agent]
-      summary: Report a TTL check as critical
+      summary: Set a TTL check to critical
+      description: |-
+        Also resets the TTL.
+
+        Required ACL: `node:write` for a node check; `service:write` for a service check.
       parameters:
         - $ref: '#/components/parameters/note'
       responses:
         '200':
-          description: Done
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+          description: Success.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/check/update/{id}:
     parameters:
       - $ref: '#/components/parameters/id'
     put:
       operationId: agentCheckUpdate
       tags: [agent]
-      summary: Report the state and output of a TTL check
+      summary: Update a TTL check
+      description: |-
+        Sets the status and output of the check and resets the TTL.
+
+        Required ACL: `node:write` for a node check; `service:write` for a service check.
       requestBody:
         required: true
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/CheckUpdate'
+            schema: {$ref: '#/components/schemas/CheckUpdate'}
       responses:
         '200':
-          description: Done
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
-        '413':
-          $ref: '#/components/responses/TooLarge'
+          description: Success.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/query:
     get:
       operationId: queryList
       tags: [query]
-      summary: List all prepared queries
+      summary: List prepared queries
+      description: 'Required ACL: `query:read`.'
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
@@ -1469,28 +1482,22 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/PreparedQuery'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/PreparedQuery'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
     post:
       operationId: queryCreate
       tags: [query]
       summary: Create a prepared query
+      description: 'Required ACL: `query:write`.'
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/pretty'
@@ -1498,34 +1505,34 @@ paths:
         required: true
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/PreparedQuery'
+            schema: {$ref: '#/components/schemas/PreparedQuery'}
       responses:
         '200':
-          description: Its id
+          description: The ID of the new query.
           content:
             application/json:
               schema:
                 type: object
                 properties:
                   ID: {type: string}
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/query/{query}:
     parameters:
       - name: query
         in: path
         required: true
-        description: Id of a prepared query
+        description: ID of the prepared query.
         schema: {type: string}
     get:
       operationId: queryGet
       tags: [query]
       summary: Read a prepared query
-      description: |
-        A list of one. Names are not taken here.
+      description: |-
+        Returns a list that contains the query. The path must contain the query's ID; names are not accepted.
+
+        Required ACL: `query:read`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
@@ -1537,70 +1544,71 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/PreparedQuery'
-        '400':
-          $ref: '#/components/responses/BadRequest'
+              schema: {type: array, items: {$ref: '#/components/schemas/PreparedQuery'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
         '404':
-          description: No such query
+          description: The query does not exist.
           content:
             text/plain:
               schema: {type: string}
-        '500':
-          $ref: '#/components/responses/Refused'
+        '500': {$ref: '#/components/responses/ServerError'}
     put:
       operationId: queryUpdate
       tags: [query]
-      summary: Replace a prepared query
+      summary: Update a prepared query
+      description: |-
+        Replaces the whole definition.
+
+        Required ACL: `query:write`.
       parameters:
         - $ref: '#/components/parameters/dc'
       requestBody:
         required: true
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/PreparedQuery'
+            schema: {$ref: '#/components/schemas/PreparedQuery'}
       responses:
-        '200': {description: Replaced}
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+        '200':
+          description: Success.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
     delete:
       operationId: queryDelete
       tags: [query]
       summary: Delete a prepared query
+      description: 'Required ACL: `query:write`.'
       parameters:
         - $ref: '#/components/parameters/dc'
       responses:
-        '200': {description: Deleted}
-        '500':
-          $ref: '#/components/responses/Refused'
+        '200':
+          description: Success.
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/query/{query}/execute:
     parameters:
       - name: query
         in: path
         required: true
-        description: Id or name of a prepared query, or a name that a template takes
+        description: ID or name of the prepared query, or a name that matches a query template.
         schema: {type: string}
     get:
       operationId: queryExecute
       tags: [query]
-      summary: Run a prepared query
-      description: |
-        Instances without a critical check, in random order. Never held.
+      summary: Execute a prepared query
+      description: |-
+        Returns the matching instances that have no critical check, in random order. Blocking queries are not
+        supported.
+
+        Required ACL: `node:read` and `service:read`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/stale'
@@ -1610,52 +1618,51 @@ paths:
         - $ref: '#/components/parameters/pretty'
         - name: limit
           in: query
-          description: Most instances in the answer; 0 for all
+          description: Maximum number of instances to return. 0 returns all instances.
           schema: {type: integer}
         - name: near
           in: query
-          description: |
-            Name of the node whose instances come first; `_agent` for the agent's own, `_ip` for the one
-            with the address of whoever asks
+          description: |-
+            Name of the node whose instances are listed first. `_agent` selects this agent's node, and `_ip` selects
+            the node that has the client's IP address.
           schema: {type: string}
         - name: connect
           in: query
-          description: With `true` nothing is found, there being no mesh
+          description: If `true`, the result is empty, because the service mesh is not supported.
           schema: {type: boolean}
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/PreparedQueryResult'
-        '400':
-          $ref: '#/components/responses/BadRequest'
+              schema: {$ref: '#/components/schemas/PreparedQueryResult'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
         '404':
-          description: No such query
+          description: The query does not exist.
           content:
             text/plain:
               schema: {type: string}
-        '500':
-          $ref: '#/components/responses/Refused'
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/query/{query}/explain:
     parameters:
       - name: query
         in: path
         required: true
-        description: Id or name of a prepared query, or a name that a template takes
+        description: ID or name of the prepared query, or a name that matches a query template.
         schema: {type: string}
     get:
       operationId: queryExplain
       tags: [query]
-      summary: Show the query that would be run
+      summary: Explain a prepared query
+      description: |-
+        Returns the query that would be executed for a name, with template variables expanded.
+
+        Required ACL: `query:read`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/stale'
@@ -1665,96 +1672,96 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
               schema:
                 type: object
                 properties:
-                  Query:
-                    $ref: '#/components/schemas/PreparedQuery'
-        '400':
-          $ref: '#/components/responses/BadRequest'
+                  Query: {$ref: '#/components/schemas/PreparedQuery'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
         '404':
-          description: No such query
+          description: The query does not exist.
           content:
             text/plain:
               schema: {type: string}
-        '500':
-          $ref: '#/components/responses/Refused'
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/session/create:
     put:
       operationId: sessionCreate
       tags: [session]
-      summary: Begin a session
-      description: |
-        Without a node it is bound to the agent's own; an ID that is sent is ignored.
+      summary: Create a session
+      description: |-
+        The session belongs to the agent's node unless the body names another node. An `ID` in the body is ignored.
+
+        Required ACL: `session:write`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/pretty'
       requestBody:
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/SessionRequest'
+            schema: {$ref: '#/components/schemas/SessionRequest'}
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
               schema:
                 type: object
                 properties:
                   ID: {type: string}
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/session/destroy/{session}:
     parameters:
       - name: session
         in: path
         required: true
+        description: ID of the session.
         schema: {type: string}
     put:
       operationId: sessionDestroy
       tags: [session]
-      summary: End a session
-      description: |
-        True for an unknown one too.
+      summary: Destroy a session
+      description: |-
+        Releases or deletes the keys that the session has locked, according to its `Behavior`. Returns `true` even if
+        the session does not exist.
+
+        Required ACL: `session:write`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: boolean
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: boolean}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/session/info/{session}:
     parameters:
       - name: session
         in: path
         required: true
+        description: ID of the session.
         schema: {type: string}
     get:
       operationId: sessionInfo
       tags: [session]
       summary: Read a session
-      description: |
-        A list of one or none.
+      description: |-
+        Returns a list that contains the session, or an empty list if the session does not exist.
+
+        Required ACL: `session:read`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
@@ -1766,31 +1773,26 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/Session'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/Session'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/session/list:
     get:
       operationId: sessionList
       tags: [session]
-      summary: List all sessions
-      description: |
-        In the order of their ids.
+      summary: List sessions
+      description: |-
+        Returns all sessions, ordered by ID.
+
+        Required ACL: `session:read`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
@@ -1802,24 +1804,17 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/Session'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/Session'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/session/node/{node}:
     parameters:
       - $ref: '#/components/parameters/node'
@@ -1827,8 +1822,10 @@ paths:
       operationId: sessionNode
       tags: [session]
       summary: List the sessions of a node
-      description: |
-        An unknown node has none.
+      description: |-
+        Returns an empty list for an unknown node.
+
+        Required ACL: `session:read`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/index'
@@ -1840,62 +1837,57 @@ paths:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/Session'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/Session'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/session/renew/{session}:
     parameters:
       - name: session
         in: path
         required: true
+        description: ID of the session.
         schema: {type: string}
     put:
       operationId: sessionRenew
       tags: [session]
-      summary: Give a session its full time again
-      description: |
-        A session without a TTL is only read.
+      summary: Renew a session
+      description: |-
+        Resets the session's TTL. A session without a TTL is returned unchanged.
+
+        Required ACL: `session:write`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/Session'
-        '400':
-          $ref: '#/components/responses/BadRequest'
+              schema: {type: array, items: {$ref: '#/components/schemas/Session'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
         '404':
-          description: No session has that id
-        '500':
-          $ref: '#/components/responses/Refused'
+          description: The session does not exist.
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/txn:
     put:
       operationId: txn
       tags: [txn]
-      summary: Do steps all or none
-      description: |
-        At most `limits.txn_max_ops` steps (128), which may read 1 MB if others write. A transaction whose steps only read is answered as a read: `stale` and
-        `consistent` count, the log does not.
+      summary: Run a transaction
+      description: |-
+        Applies up to 128 operations atomically. A transaction that writes can return at most 1 MiB of data. A
+        read-only transaction is handled as a read: it supports `stale` and `consistent` and is not written to the
+        Raft log.
+
+        Required ACL: the permission that each operation requires.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/stale'
@@ -1905,102 +1897,103 @@ paths:
         required: true
         content:
           application/json:
-            schema:
-              type: array
-              items:
-                $ref: '#/components/schemas/TxnOp'
+            schema: {type: array, items: {$ref: '#/components/schemas/TxnOp'}}
       responses:
         '200':
-          description: All steps are done
+          description: All operations were applied.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/TxnResult'
-        '400':
-          $ref: '#/components/responses/BadRequest'
+              schema: {$ref: '#/components/schemas/TxnResult'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
         '409':
-          description: None is done; the errors say why
+          description: The transaction was rolled back. `Errors` lists the operations that failed.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/TxnResult'
-        '413':
-          $ref: '#/components/responses/TooLarge'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/TxnResult'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/snapshot:
     get:
       operationId: snapshotSave
-      tags: [status]
-      summary: Save the whole state
-      description: |
-        A gzipped archive with a checksum, streamed; writes go on meanwhile. With `stale` any server may answer, also
-        without a leader.
+      tags: [snapshot]
+      summary: Save a snapshot
+      description: |-
+        Streams the replicated state as a gzip archive with a checksum, without blocking writes. With `stale`, any
+        server can respond, even when there is no leader. The snapshot contains ACL tokens, so store it securely.
+
+        Required ACL: `acl:write`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/stale'
       responses:
         '200':
-          description: The archive
+          description: The snapshot archive.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
-            X-Consul-KnownLeader:
-              $ref: '#/components/headers/X-Consul-KnownLeader'
-            X-Consul-LastContact:
-              $ref: '#/components/headers/X-Consul-LastContact'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
           content:
             application/x-gzip:
-              schema:
-                type: string
-                format: binary
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: string, format: binary}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
     put:
       operationId: snapshotRestore
-      tags: [status]
-      summary: Put a saved state in the place of the present one
-      description: |
-        The archive is verified before anything is replaced, and replaces all at once. Every index moves, none falls.
-        An archive of Consul is taken too; the answer then says what was taken and what was left out.
+      tags: [snapshot]
+      summary: Restore a snapshot
+      description: |-
+        Verifies the archive and then atomically replaces the entire replicated state. All indexes increase, so every
+        blocking query returns. Consul snapshots are also accepted; the response then lists what was imported and what
+        was skipped.
+
+        Required ACL: `acl:write`.
       parameters:
         - $ref: '#/components/parameters/dc'
       requestBody:
         required: true
         content:
           application/octet-stream:
-            schema:
-              type: string
-              format: binary
+            schema: {type: string, format: binary}
       responses:
         '200':
-          description: Restored; a text only when the archive was one of Consul
+          description: The snapshot was restored. The body is empty unless it was a Consul snapshot.
           content:
             text/plain:
-              schema:
-                type: string
-        '413':
-          $ref: '#/components/responses/TooLarge'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: string}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/event/fire/{name}:
     parameters:
       - name: name
         in: path
         required: true
+        description: Name of the event.
         schema: {type: string}
     put:
       operationId: eventFire
       tags: [event]
-      summary: Tell all nodes something
-      description: |
-        Name and body together have at most 512 bytes. The filters are regular expressions: only nodes
-        with such a name, and with such a service and tag, keep the event.
+      summary: Fire an event
+      description: |-
+        Broadcasts a user event to all nodes. The request body is the payload. The name and payload together are
+        limited to 512 bytes.
+
+        Required ACL: `event:write`.
       parameters:
         - $ref: '#/components/parameters/dc'
-        - {name: node, in: query, schema: {type: string}}
-        - {name: service, in: query, schema: {type: string}}
-        - {name: tag, in: query, schema: {type: string}}
+        - name: node
+          in: query
+          description: Delivers the event only to nodes whose name matches this regular expression.
+          schema: {type: string}
+        - name: service
+          in: query
+          description: Delivers the event only to nodes with a service whose name matches this regular expression.
+          schema: {type: string}
+        - name: tag
+          in: query
+          description: With `service`, also requires a tag that matches this regular expression.
+          schema: {type: string}
         - $ref: '#/components/parameters/pretty'
       requestBody:
         content:
@@ -2008,140 +2001,161 @@ paths:
             schema: {type: string, format: binary}
       responses:
         '200':
-          description: The event as it was fired, its LTime 0
+          description: The event that was fired. Its `LTime` is 0.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/UserEvent'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/UserEvent'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/event/list:
     get:
       operationId: eventList
       tags: [event]
-      summary: The last 256 events that this agent has seen, oldest first
-      description: |
-        The index comes from the last event's id and does not grow; a request with it is held until
-        another event is the last.
+      summary: List recent events
+      description: |-
+        Returns the last 256 events that this agent received, oldest first. The index is derived from the ID of the
+        latest event, so it does not increase monotonically. A blocking query returns when a different event is the
+        latest.
+
+        Required ACL: `event:read`.
       parameters:
-        - {name: name, in: query, schema: {type: string}}
+        - name: name
+          in: query
+          description: Returns only events with this name.
+          schema: {type: string}
         - $ref: '#/components/parameters/index'
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           headers:
-            X-Consul-Index:
-              $ref: '#/components/headers/X-Consul-Index'
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/UserEvent'
-        '400':
-          $ref: '#/components/responses/BadRequest'
+              schema: {type: array, items: {$ref: '#/components/schemas/UserEvent'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
   /v1/status/leader:
     get:
       operationId: statusLeader
       tags: [status]
-      summary: RPC address of the leader, empty while there is none
+      summary: Read the Raft leader
+      description: |-
+        Returns the RPC address of the leader. If there is no leader, the status is still 200 and the body is an empty
+        JSON string.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: string
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: string}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/status/peers:
     get:
       operationId: statusPeers
       tags: [status]
-      summary: RPC addresses of all voters
+      summary: List Raft peers
+      description: Returns the RPC addresses of all voting servers.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: array
-                items: {type: string}
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {type: string}}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/operator/raft/configuration:
     get:
       operationId: raftConfiguration
       tags: [operator]
-      summary: The servers that keep the catalogue, as the leader knows them
+      summary: Read the Raft configuration
+      description: 'Required ACL: `operator:read`.'
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/pretty'
-        - {name: stale, in: query, description: 'As this agent knows them, without a leader too', schema: {type: string}}
+        - name: stale
+          in: query
+          description: Allows a response without a leader, from the configuration that the responding server knows.
+          schema: {type: string}
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/RaftConfiguration'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/RaftConfiguration'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/operator/raft/peer:
     delete:
       operationId: raftRemovePeer
       tags: [operator]
-      summary: Take the vote of a dead server away
+      summary: Remove a Raft peer
+      description: |-
+        Removes a failed server from the Raft configuration. Specify either `id` or `address`.
+
+        Required ACL: `operator:write`.
       parameters:
         - $ref: '#/components/parameters/dc'
-        - {name: id, in: query, description: Its node ID, schema: {type: string}}
-        - {name: address, in: query, description: Its RPC address as IP:port, schema: {type: string}}
+        - name: id
+          in: query
+          description: Node ID of the server.
+          schema: {type: string}
+        - name: address
+          in: query
+          description: RPC address of the server, as `IP:port`.
+          schema: {type: string}
       responses:
         '200':
-          description: The answer
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+          description: Success.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/operator/raft/transfer-leader:
     post:
       operationId: raftTransferLeader
       tags: [operator]
-      summary: Have another server lead
+      summary: Transfer Raft leadership
+      description: 'Required ACL: `operator:write`.'
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/pretty'
-        - {name: id, in: query, description: Node ID of the server that shall lead; else any, schema: {type: string}}
+        - name: id
+          in: query
+          description: Node ID of the new leader. If omitted, the leader chooses another voter.
+          schema: {type: string}
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
               schema:
-                {type: object, properties: {Success: {type: boolean}}}
-        '500':
-          $ref: '#/components/responses/Refused'
+                type: object
+                properties:
+                  Success: {type: boolean}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/operator/usage:
     get:
       operationId: operatorUsage
       tags: [operator]
-      summary: How many nodes, services and instances the catalogue holds
+      summary: Read usage counts
+      description: |-
+        Returns the number of nodes, services and service instances in the catalog.
+
+        Required ACL: `operator:read`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
               schema:
@@ -2149,41 +2163,47 @@ paths:
                 properties:
                   Usage:
                     type: object
-                    description: By datacenter
+                    description: Counts by datacenter.
                     additionalProperties:
                       type: object
                       properties:
                         Nodes: {type: integer}
                         Services: {type: integer}
                         ServiceInstances: {type: integer}
-                        ConnectServiceInstances: {type: object, description: Always empty}
-                        BillableServiceInstances: {type: integer, description: "Without the service consul"}
+                        ConnectServiceInstances: {type: object, description: Always empty.}
+                        BillableServiceInstances:
+                          type: integer
+                          description: Number of instances, excluding the `consul` service.
                   Index: {type: integer}
                   LastContact: {type: integer}
                   KnownLeader: {type: boolean}
-        '500':
-          $ref: '#/components/responses/Refused'
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/operator/autopilot/configuration:
     get:
       operationId: autopilotConfiguration
       tags: [operator]
-      summary: What the servers may do to their own group
+      summary: Read the Autopilot configuration
+      description: 'Required ACL: `operator:read`.'
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AutopilotConfiguration'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/AutopilotConfiguration'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
     put:
       operationId: autopilotConfigure
       tags: [operator]
-      summary: Replace what the servers may do to their own group
+      summary: Update the Autopilot configuration
+      description: |-
+        Replaces the whole configuration.
+
+        Required ACL: `operator:write`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/pretty'
@@ -2191,632 +2211,601 @@ paths:
       requestBody:
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/AutopilotConfiguration'
+            schema: {$ref: '#/components/schemas/AutopilotConfiguration'}
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                {type: boolean}
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: boolean}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/operator/autopilot/health:
     get:
       operationId: autopilotHealth
       tags: [operator]
-      summary: How the servers are, as the leader sees them
+      summary: Read server health
+      description: |-
+        Returns the health of each server as the leader sees it.
+
+        Required ACL: `operator:read`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AutopilotHealth'
+              schema: {$ref: '#/components/schemas/AutopilotHealth'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
         '429':
-          description: The same, with a server that is not healthy
-        '500':
-          $ref: '#/components/responses/Refused'
+          description: At least one server is unhealthy.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AutopilotHealth'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/operator/autopilot/state:
     get:
       operationId: autopilotState
       tags: [operator]
-      summary: How the servers are, by node ID
+      summary: Read the Autopilot state
+      description: |-
+        Returns the state of each server, by node ID.
+
+        Required ACL: `operator:read`.
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AutopilotState'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/AutopilotState'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/operator/keyring:
     get:
       operationId: keyringList
       tags: [operator]
-      summary: The keys that gossip is encrypted with, and on how many members they are
-      description: |
-        Asks all members that are alive, and waits for them at most 10 s. The WAN pool has the keys of the
-        LAN pool, whose servers it consists of.
+      summary: List gossip encryption keys
+      description: |-
+        Queries all live members, waiting at most 10 seconds, and reports how many have each key. There is no separate
+        WAN keyring: the WAN entry reports the keys of the servers in the LAN pool.
+
+        Required ACL: `keyring:read`.
       parameters:
-        - $ref: '#/components/parameters/relayFactor'
-        - {name: local-only, in: query, schema: {type: boolean}, description: Asks nobody but this agent}
+        - $ref: '#/components/parameters/relay_factor'
+        - name: local-only
+          in: query
+          schema: {type: boolean}
+          description: Queries only this agent.
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/KeyringPool'
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/KeyringPool'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
     post:
       operationId: keyringInstall
       tags: [operator]
-      summary: Install a key on all members; it opens messages and seals none yet
+      summary: Install a gossip encryption key
+      description: |-
+        Adds the key to all members. They use it only for decryption until it becomes the primary key.
+
+        Required ACL: `keyring:write`.
       parameters:
-        - $ref: '#/components/parameters/relayFactor'
-      requestBody:
-        $ref: '#/components/requestBodies/KeyringKey'
+        - $ref: '#/components/parameters/relay_factor'
+      requestBody: {$ref: '#/components/requestBodies/KeyringKey'}
       responses:
-        '200': {description: Done on all members}
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+        '200':
+          description: The change succeeded on all members.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
     put:
       operationId: keyringUse
       tags: [operator]
-      summary: Make an installed key the primary one, with which members seal
+      summary: Change the primary gossip encryption key
+      description: |-
+        Makes all members encrypt with a key that is already installed.
+
+        Required ACL: `keyring:write`.
       parameters:
-        - $ref: '#/components/parameters/relayFactor'
-      requestBody:
-        $ref: '#/components/requestBodies/KeyringKey'
+        - $ref: '#/components/parameters/relay_factor'
+      requestBody: {$ref: '#/components/requestBodies/KeyringKey'}
       responses:
-        '200': {description: Done on all members}
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+        '200':
+          description: The change succeeded on all members.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
     delete:
       operationId: keyringRemove
       tags: [operator]
-      summary: Take a key that is not the primary one off all members
+      summary: Remove a gossip encryption key
+      description: |-
+        Removes the key from all members. The primary key cannot be removed.
+
+        Required ACL: `keyring:write`.
       parameters:
-        - $ref: '#/components/parameters/relayFactor'
-      requestBody:
-        $ref: '#/components/requestBodies/KeyringKey'
+        - $ref: '#/components/parameters/relay_factor'
+      requestBody: {$ref: '#/components/requestBodies/KeyringKey'}
       responses:
-        '200': {description: Done on all members}
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+        '200':
+          description: The change succeeded on all members.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/token/{type}:
     parameters:
       - $ref: '#/components/parameters/type'
     put:
       operationId: agentToken
       tags: [acl]
-      summary: Set one of the agent's own tokens
-      description: |
-        Types: default, agent, agent_recovery, replication, config_file_service_registration, dns. It survives a restart.
+      summary: Set an agent token
+      description: |-
+        Sets one of the tokens that the agent uses for its own requests. The token persists across restarts.
+
+        Required ACL: `agent:write`.
       requestBody:
         content:
           application/json:
             schema:
               type: object
               properties:
-                Token: {type: string, description: Empty for that of the configuration}
+                Token:
+                  type: string
+                  description: The token's secret. An empty string restores the token from the configuration.
       responses:
         '200':
-          description: The answer
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+          description: Success.
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/bootstrap:
     put:
       operationId: aclBootstrap
       tags: [acl]
-      summary: Create the first management token
+      summary: Bootstrap the ACL system
+      description: Creates the first management token. Later requests are denied until the bootstrap is reset.
       requestBody:
         content:
           application/json:
             schema:
               type: object
               properties:
-                BootstrapSecret: {type: string, description: A UUID; by default a random one}
+                BootstrapSecret:
+                  type: string
+                  description: Secret of the new token, as a UUID. Defaults to a random UUID.
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AclToken'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/AclToken'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/replication:
     get:
       operationId: aclReplication
       tags: [acl]
-      summary: How old the copies of another datacenter's tokens are
-      description: |
-        `LastSuccess` is when they were last known to be complete, `SecondsAgo` how long ago that was. A leader does not know it
-        before it has reached the other datacenter; then `SecondsAgo` is how long it leads. `Conflicts` is what is not copied because of tokens, policies and
-        roles that were made here.
+      summary: Read the ACL replication status
+      description: |-
+        `LastSuccess` is the time at which the replicated ACLs were last known to be complete, and `SecondsAgo` is the
+        time since then. Until a new leader has reached the primary datacenter, `SecondsAgo` is the time since its
+        election. `Conflicts` lists the objects that are not replicated because they conflict with local tokens,
+        policies or roles.
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: object
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: object}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
     put:
       operationId: acceptAclReplication
       tags: [acl]
-      summary: Go on copying from a datacenter that was founded anew or restored
-      description: |
-        Not in Consul. What the other datacenter no longer has is removed here.
+      summary: Resume ACL replication
+      description: |-
+        Not in Consul. Resumes replication after the primary datacenter was bootstrapped again or restored from a
+        snapshot. Replicated objects that no longer exist in the primary datacenter are deleted.
+
+        Required ACL: `acl:write`.
       responses:
         '200':
-          description: Always `true`
+          description: Always `true`.
           content:
             application/json:
-              schema:
-                type: boolean
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: boolean}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/token/self:
     get:
       operationId: aclTokenSelf
       tags: [acl]
-      summary: The token of the request
+      summary: Read the current token
+      description: Returns the token that the request was made with.
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AclToken'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/AclToken'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/tokens:
     get:
       operationId: aclTokens
       tags: [acl]
       summary: List tokens
-      description: |
-        At most one parameter. Secrets are hidden without `acl = "write"`.
+      description: |-
+        Accepts at most one of the query parameters. Secrets are hidden unless the caller has `acl:write`.
+
+        Required ACL: `acl:read`.
       parameters:
-      - name: policy
-        in: query
-        description: ID of a policy that they have
-        schema: {type: string}
-      - name: role
-        in: query
-        description: ID of a role that they have
-        schema: {type: string}
-      - name: servicename
-        in: query
-        description: Name of a service identity that they have
-        schema: {type: string}
-      - name: authmethod
-        in: query
-        description: No token has one
-        schema: {type: string}
+        - name: policy
+          in: query
+          description: Returns only entries that are linked to the policy with this ID.
+          schema: {type: string}
+        - name: role
+          in: query
+          description: Returns only tokens that are linked to the role with this ID.
+          schema: {type: string}
+        - name: servicename
+          in: query
+          description: Returns only tokens that have a service identity with this name.
+          schema: {type: string}
+        - name: authmethod
+          in: query
+          description: Name of an auth method. No token matches, because auth methods are not supported.
+          schema: {type: string}
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/AclToken'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/AclToken'}}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/token:
     put:
       operationId: aclTokenCreate
       tags: [acl]
       summary: Create a token
+      description: 'Required ACL: `acl:write`.'
       requestBody:
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/AclToken'
+            schema: {$ref: '#/components/schemas/AclToken'}
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AclToken'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/AclToken'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/token/{accessor}:
     parameters:
       - name: accessor
         in: path
         required: true
+        description: Accessor ID of the token.
         schema: {type: string}
     get:
       operationId: aclTokenRead
       tags: [acl]
       summary: Read a token
+      description: 'Required ACL: `acl:read`.'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AclToken'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/AclToken'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
     put:
       operationId: aclTokenUpdate
       tags: [acl]
-      summary: Replace a token
+      summary: Update a token
+      description: |-
+        Replaces the token's description, policies, roles and identities.
+
+        Required ACL: `acl:write`.
       requestBody:
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/AclToken'
+            schema: {$ref: '#/components/schemas/AclToken'}
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AclToken'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/AclToken'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
     delete:
       operationId: aclTokenDelete
       tags: [acl]
       summary: Delete a token
-      description: |
-        True for an unknown one too.
+      description: |-
+        Returns `true` even if the token does not exist.
+
+        Required ACL: `acl:write`.
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: boolean
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: boolean}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/policies:
     get:
       operationId: aclPolicies
       tags: [acl]
       summary: List policies
+      description: 'Required ACL: `acl:read`.'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/AclPolicy'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/AclPolicy'}}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/policy:
     put:
       operationId: aclPolicyCreate
       tags: [acl]
       summary: Create a policy
+      description: 'Required ACL: `acl:write`.'
       requestBody:
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/AclPolicy'
+            schema: {$ref: '#/components/schemas/AclPolicy'}
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AclPolicy'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/AclPolicy'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/policy/{id}:
     parameters:
       - name: id
         in: path
         required: true
+        description: ID of the policy.
         schema: {type: string}
     get:
       operationId: aclPolicyRead
       tags: [acl]
       summary: Read a policy
+      description: 'Required ACL: `acl:read`.'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AclPolicy'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/AclPolicy'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
     put:
       operationId: aclPolicyUpdate
       tags: [acl]
-      summary: Replace a policy
+      summary: Update a policy
+      description: |-
+        Replaces the whole policy. Omitted fields are cleared.
+
+        Required ACL: `acl:write`.
       requestBody:
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/AclPolicy'
+            schema: {$ref: '#/components/schemas/AclPolicy'}
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AclPolicy'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/AclPolicy'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
     delete:
       operationId: aclPolicyDelete
       tags: [acl]
       summary: Delete a policy
-      description: |
-        True for an unknown one too.
+      description: |-
+        Returns `true` even if the policy does not exist.
+
+        Required ACL: `acl:write`.
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: boolean
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: boolean}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/policy/name/{name}:
     parameters:
       - name: name
         in: path
         required: true
+        description: Name of the policy.
         schema: {type: string}
     get:
       operationId: aclPolicyByName
       tags: [acl]
-      summary: Read a policy by its name
+      summary: Read a policy by name
+      description: 'Required ACL: `acl:read`.'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AclPolicy'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/AclPolicy'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/roles:
     get:
       operationId: aclRoles
       tags: [acl]
       summary: List roles
+      description: 'Required ACL: `acl:read`.'
       parameters:
-      - name: policy
-        in: query
-        description: ID of a policy that they have
-        schema: {type: string}
+        - name: policy
+          in: query
+          description: Returns only entries that are linked to the policy with this ID.
+          schema: {type: string}
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/AclRole'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/AclRole'}}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/role:
     put:
       operationId: aclRoleCreate
       tags: [acl]
       summary: Create a role
+      description: 'Required ACL: `acl:write`.'
       requestBody:
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/AclRole'
+            schema: {$ref: '#/components/schemas/AclRole'}
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AclRole'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/AclRole'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/role/{id}:
     parameters:
       - name: id
         in: path
         required: true
+        description: ID of the role.
         schema: {type: string}
     get:
       operationId: aclRoleRead
       tags: [acl]
       summary: Read a role
+      description: 'Required ACL: `acl:read`.'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AclRole'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/AclRole'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
     put:
       operationId: aclRoleUpdate
       tags: [acl]
-      summary: Replace a role
+      summary: Update a role
+      description: |-
+        Replaces the whole role. Omitted fields are cleared.
+
+        Required ACL: `acl:write`.
       requestBody:
         content:
           application/json:
-            schema:
-              $ref: '#/components/schemas/AclRole'
+            schema: {$ref: '#/components/schemas/AclRole'}
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AclRole'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/AclRole'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
     delete:
       operationId: aclRoleDelete
       tags: [acl]
       summary: Delete a role
-      description: |
-        True for an unknown one too.
+      description: |-
+        Returns `true` even if the role does not exist.
+
+        Required ACL: `acl:write`.
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: boolean
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: boolean}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/role/name/{name}:
     parameters:
       - name: name
         in: path
         required: true
+        description: Name of the role.
         schema: {type: string}
     get:
       operationId: aclRoleByName
       tags: [acl]
-      summary: Read a role by its name
+      summary: Read a role by name
+      description: 'Required ACL: `acl:read`.'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AclRole'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/AclRole'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/token/{accessor}/clone:
     parameters:
       - name: accessor
         in: path
         required: true
+        description: Accessor ID of the token.
         schema: {type: string}
     put:
       operationId: aclTokenClone
       tags: [acl]
-      summary: Create a token with the same grants
+      summary: Clone a token
+      description: |-
+        Creates a token with the same policies, roles and identities.
+
+        Required ACL: `acl:write`.
       requestBody:
         content:
           application/json:
@@ -2826,27 +2815,26 @@ paths:
                 Description: {type: string}
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                $ref: '#/components/schemas/AclToken'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {$ref: '#/components/schemas/AclToken'}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/denials:
     get:
       operationId: aclDenials
       tags: [acl]
-      summary: What was refused for want of a right, or would be with the default policy deny
-      description: |
-        Of the leader and of the agent that is asked, since they were started.
+      summary: List recent ACL denials
+      description: |-
+        Not in Consul. Returns the requests that were denied, or that `default_policy = "deny"` would have denied, as
+        recorded by the leader and by this agent since they started.
+
+        Required ACL: `acl:read`.
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
               schema:
@@ -2857,57 +2845,50 @@ paths:
                     AccessorID: {type: string}
                     Permission: {type: string}
                     Name: {type: string}
-                    Rule: {type: string, description: Would allow it}
+                    Rule: {type: string, description: An ACL rule that would allow the request.}
                     Count: {type: integer}
                     SecondsAgo: {type: integer}
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
   /v1/acl/auth-methods:
     get:
       operationId: aclAuthMethods
       tags: [acl]
-      summary: Auth methods, which there are none of
+      summary: List auth methods
+      description: Always returns an empty list, because auth methods are not supported.
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: array
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/binding-rules:
     get:
       operationId: aclBindingRules
       tags: [acl]
-      summary: Binding rules, which there are none of
+      summary: List binding rules
+      description: Always returns an empty list, because binding rules are not supported.
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: array
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/templated-policies:
     get:
       operationId: aclTemplatedPolicies
       tags: [acl]
-      summary: The templates of policies, by name
+      summary: List templated policies
+      description: Returns a map of the built-in policy templates by name.
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
               schema:
@@ -2916,222 +2897,227 @@ paths:
                   type: object
                   properties:
                     TemplateName: {type: string}
-                    Schema: {type: string, description: 'JSON Schema of the variables, empty without'}
-                    Template: {type: string, description: Its rules}
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+                    Schema: {type: string, description: JSON Schema of the template's variables. Empty if it has none.}
+                    Template: {type: string, description: The template's ACL rules.}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/internal/acl/authorize:
     post:
       operationId: aclAuthorize
       tags: [acl]
-      summary: What the token of the request may do
-      description: |
-        At most 64 rights.
+      summary: Check the permissions of the current token
+      description: Reports whether the request's token has each of up to 64 permissions.
       requestBody:
         content:
           application/json:
-            schema:
-              type: array
-              items:
-                $ref: '#/components/schemas/AclRight'
+            schema: {type: array, items: {$ref: '#/components/schemas/AclPermission'}}
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  $ref: '#/components/schemas/AclRight'
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '403':
-          $ref: '#/components/responses/AclForbidden'
-        '500':
-          $ref: '#/components/responses/Refused'
+              schema: {type: array, items: {$ref: '#/components/schemas/AclPermission'}}
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/{path}:
     parameters:
       - $ref: '#/components/parameters/path'
     get:
       operationId: aclAbsentGet
-      tags: [absent]
-      summary: Auth methods, and tokens as before Consul 1.4
+      tags: [unsupported]
+      summary: Auth methods and legacy ACL endpoints
+      description: |-
+        Not supported. Endpoints of the legacy ACL system (before Consul 1.4) return 410, and other paths return 404.
       responses:
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '404':
-          $ref: '#/components/responses/BadRequest'
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '404': {$ref: '#/components/responses/NotFound'}
         '410':
-          $ref: '#/components/responses/BadRequest'
+          description: The legacy ACL system is not supported.
     put:
       operationId: aclAbsentPut
-      tags: [absent]
-      summary: Auth methods, and tokens as before Consul 1.4
+      tags: [unsupported]
+      summary: Auth methods and legacy ACL endpoints
+      description: |-
+        Not supported. Endpoints of the legacy ACL system (before Consul 1.4) return 410, and other paths return 404.
       responses:
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '404':
-          $ref: '#/components/responses/BadRequest'
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '404': {$ref: '#/components/responses/NotFound'}
         '410':
-          $ref: '#/components/responses/BadRequest'
+          description: The legacy ACL system is not supported.
     post:
       operationId: aclAbsentPost
-      tags: [absent]
-      summary: Auth methods, and tokens as before Consul 1.4
+      tags: [unsupported]
+      summary: Auth methods and legacy ACL endpoints
+      description: |-
+        Not supported. Endpoints of the legacy ACL system (before Consul 1.4) return 410, and other paths return 404.
       responses:
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '404':
-          $ref: '#/components/responses/BadRequest'
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '404': {$ref: '#/components/responses/NotFound'}
         '410':
-          $ref: '#/components/responses/BadRequest'
+          description: The legacy ACL system is not supported.
     delete:
       operationId: aclAbsentDelete
-      tags: [absent]
-      summary: Auth methods, and tokens as before Consul 1.4
+      tags: [unsupported]
+      summary: Auth methods and legacy ACL endpoints
+      description: |-
+        Not supported. Endpoints of the legacy ACL system (before Consul 1.4) return 410, and other paths return 404.
       responses:
-        '401':
-          $ref: '#/components/responses/AclDisabled'
-        '404':
-          $ref: '#/components/responses/BadRequest'
+        '401': {$ref: '#/components/responses/AclDisabled'}
+        '404': {$ref: '#/components/responses/NotFound'}
         '410':
-          $ref: '#/components/responses/BadRequest'
+          description: The legacy ACL system is not supported.
   /v1/connect/{path}:
     parameters:
       - $ref: '#/components/parameters/path'
     get:
       operationId: connectGet
-      tags: [absent]
-      summary: A service mesh, which there is none of
+      tags: [unsupported]
+      summary: Service mesh endpoints
+      description: Always fails, because the service mesh is not supported.
       responses:
-        '500':
-          $ref: '#/components/responses/Refused'
+        '500': {$ref: '#/components/responses/ServerError'}
     put:
       operationId: connectPut
-      tags: [absent]
-      summary: A service mesh, which there is none of
+      tags: [unsupported]
+      summary: Service mesh endpoints
+      description: Always fails, because the service mesh is not supported.
       responses:
-        '500':
-          $ref: '#/components/responses/Refused'
+        '500': {$ref: '#/components/responses/ServerError'}
     post:
       operationId: connectPost
-      tags: [absent]
-      summary: A service mesh, which there is none of
+      tags: [unsupported]
+      summary: Service mesh endpoints
+      description: Always fails, because the service mesh is not supported.
       responses:
-        '500':
-          $ref: '#/components/responses/Refused'
+        '500': {$ref: '#/components/responses/ServerError'}
     delete:
       operationId: connectDelete
-      tags: [absent]
-      summary: A service mesh, which there is none of
+      tags: [unsupported]
+      summary: Service mesh endpoints
+      description: Always fails, because the service mesh is not supported.
       responses:
-        '500':
-          $ref: '#/components/responses/Refused'
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/agent/connect/{path}:
     parameters:
       - $ref: '#/components/parameters/path'
     get:
       operationId: agentConnectGet
-      tags: [absent]
-      summary: A service mesh, which there is none of
+      tags: [unsupported]
+      summary: Agent service mesh endpoints
+      description: Always fails, because the service mesh is not supported.
       responses:
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '500': {$ref: '#/components/responses/ServerError'}
     put:
       operationId: agentConnectPut
-      tags: [absent]
-      summary: A service mesh, which there is none of
+      tags: [unsupported]
+      summary: Agent service mesh endpoints
+      description: Always fails, because the service mesh is not supported.
       responses:
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '500': {$ref: '#/components/responses/ServerError'}
     post:
       operationId: agentConnectPost
-      tags: [absent]
-      summary: A service mesh, which there is none of
+      tags: [unsupported]
+      summary: Agent service mesh endpoints
+      description: Always fails, because the service mesh is not supported.
       responses:
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '500': {$ref: '#/components/responses/ServerError'}
     delete:
       operationId: agentConnectDelete
-      tags: [absent]
-      summary: A service mesh, which there is none of
+      tags: [unsupported]
+      summary: Agent service mesh endpoints
+      description: Always fails, because the service mesh is not supported.
       responses:
-        '400':
-          $ref: '#/components/responses/BadRequest'
-        '500':
-          $ref: '#/components/responses/Refused'
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/coordinate/{path}:
     parameters:
       - $ref: '#/components/parameters/path'
     get:
       operationId: coordinateGet
-      tags: [absent]
-      summary: Refused, since network coordinates are not measured
+      tags: [unsupported]
+      summary: Network coordinate endpoints
+      description: |-
+        Always returns 401, as Consul does with `disable_coordinates`, because network coordinates are not measured.
       responses:
-        '401': {description: 'As with `disable_coordinates` in Consul'}
+        '401':
+          description: Network coordinates are disabled.
     put:
       operationId: coordinatePut
-      tags: [absent]
-      summary: Refused, since network coordinates are not measured
+      tags: [unsupported]
+      summary: Network coordinate endpoints
+      description: |-
+        Always returns 401, as Consul does with `disable_coordinates`, because network coordinates are not measured.
       responses:
-        '401': {description: 'As with `disable_coordinates` in Consul'}
+        '401':
+          description: Network coordinates are disabled.
   /v1/config/{kind}:
     parameters:
       - $ref: '#/components/parameters/kind'
     get:
       operationId: configEntries
-      tags: [absent]
-      summary: Configuration entries of a kind, of which there are none
+      tags: [unsupported]
+      summary: List configuration entries
+      description: |-
+        Returns an empty list for a kind and 404 for a named entry, because configuration entries are not supported.
       parameters:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: array
-                items: {}
-        '404':
-          $ref: '#/components/responses/Unknown'
+              schema: {type: array, items: {}}
+        '404': {$ref: '#/components/responses/NotFound'}
   /v1/peerings:
     get:
       operationId: peerings
-      tags: [absent]
-      summary: Peered clusters, of which there are none
+      tags: [unsupported]
+      summary: List cluster peerings
+      description: Always returns an empty list, because cluster peering is not supported.
       parameters:
         - $ref: '#/components/parameters/pretty'
       responses:
         '200':
-          description: The answer
+          description: Success.
           content:
             application/json:
-              schema:
-                type: array
-                items: {}
+              schema: {type: array, items: {}}
   /debug/pprof/{path}:
     parameters:
       - $ref: '#/components/parameters/path'
     get:
       operationId: profile
-      tags: [absent]
-      summary: The stacks of all threads, with `enable_debug`
+      tags: [agent]
+      summary: Read thread stacks
+      description: |-
+        Returns the stack traces of all threads instead of a Go profile. Requires `enable_debug`.
+
+        Required ACL: `operator:read`.
       responses:
         '200':
-          description: Stacks as text
+          description: The stack traces as plain text.
         '401':
-          $ref: '#/components/responses/AclDisabled'
+          description: `enable_debug` is not set.
+        '403': {$ref: '#/components/responses/AclForbidden'}
 components:
+  securitySchemes:
+    ConsulToken: {type: apiKey, in: header, name: X-Consul-Token, description: The secret of an ACL token.}
+    BearerToken:
+      type: http
+      scheme: bearer
+      description: The secret of an ACL token, used if the request has no other token.
+    QueryToken:
+      type: apiKey
+      in: query
+      name: token
+      description: |-
+        The secret of an ACL token. It takes precedence over the headers. Prefer a header, because URLs are often
+        logged.
   requestBodies:
     KeyringKey:
       required: true
@@ -3140,297 +3126,314 @@ components:
           schema:
             type: object
             properties:
-              Key: {type: string, description: 'Base64 of 16, 24 or 32 bytes'}
+              Key: {type: string, description: 'A Base64-encoded key of 16, 24 or 32 bytes.'}
   parameters:
-    relayFactor:
+    relay_factor:
       name: relay-factor
       in: query
-      description: Accepted without effect
+      description: Accepted for compatibility with Consul. Has no effect.
       schema: {type: integer, minimum: 0, maximum: 5}
     service:
       name: service
       in: path
       required: true
-      description: Name of a service
+      description: Name of the service.
       schema: {type: string}
     node:
       name: node
       in: path
       required: true
-      description: Name of a node
+      description: Name of the node.
       schema: {type: string}
     key:
       name: key
       in: path
       required: true
-      description: A key or a prefix; may be empty where the parameters say so
+      description: The key or prefix. It can be empty with `recurse` or `keys`.
       schema: {type: string}
     id:
       name: id
       in: path
       required: true
-      description: Id of a service or check
+      description: ID of the service instance or check.
       schema: {type: string}
     state:
       name: state
       in: path
       required: true
-      description: any, passing, warning or critical
+      description: 'Check status: `passing`, `warning`, `critical` or `any`.'
       schema: {type: string}
     address:
       name: address
       in: path
       required: true
-      description: host or host:port
+      description: Address of an agent, as `host` or `host:port`.
       schema: {type: string}
     type:
       name: type
       in: path
       required: true
-      description: Which token
+      description: |-
+        Token type: `default`, `agent`, `agent_recovery`, `replication`, `config_file_service_registration` or `dns`.
       schema: {type: string}
     path:
       name: path
       in: path
       required: true
-      description: The rest of the path
+      description: The remainder of the path.
       schema: {type: string}
     kind:
       name: kind
       in: path
       required: true
-      description: A kind, or kind/name
+      description: Kind of configuration entry, optionally followed by `/` and a name.
       schema: {type: string}
     gateway:
       name: gateway
       in: path
       required: true
-      description: Name of a gateway
+      description: Name of the gateway.
       schema: {type: string}
     dc:
       name: dc
       in: query
-      description: The datacenter that answers, by default the agent's own; an unknown one is 500
+      description: |-
+        Datacenter to send the request to. Defaults to the agent's datacenter. An unknown datacenter returns 500.
       schema: {type: string}
     index:
       name: index
       in: query
-      description: Hold the answer until its index is above this one
+      description: |-
+        Makes the request a blocking query, which waits until the result's index is greater than this value. Use the
+        `X-Consul-Index` of the previous response.
       schema: {type: integer, format: uint64, minimum: 0}
     wait:
       name: wait
       in: query
-      description: The longest hold as in 10s or 5m, at most 10m; up to a 16th is added
+      description: |-
+        Maximum duration of a blocking query, such as `10s`. It is capped at `max_query_time` (10 minutes by default),
+        and up to one sixteenth is added as jitter.
       schema: {type: string, default: 5m}
     stale:
       name: stale
       in: query
       allowEmptyValue: true
-      description: Any server that has caught up with a leader since it started may respond
+      description: |-
+        Allows any server to respond, provided that it has caught up with a leader since it started. The result can be
+        stale.
       schema: {type: string}
     consistent:
       name: consistent
       in: query
       allowEmptyValue: true
-      description: The leader proves its leadership first
+      description: 'Requests a linearizable read: the leader confirms its leadership with a quorum before it responds.'
       schema: {type: string}
     leader:
       name: leader
       in: query
       allowEmptyValue: true
-      description: The leader answers, as by default
+      description: |-
+        Requests the default consistency mode, in which the leader responds. Overrides `discovery_max_stale`.
       schema: {type: string}
     max_stale:
       name: max_stale
       in: query
-      description: Any server may answer whose state is at most this old
+      description: Allows a stale read if the data is no older than this duration.
       schema: {type: string}
     cached:
       name: cached
       in: query
       allowEmptyValue: true
-      description: An answer of the agent's cache will do
+      description: Allows a client agent to respond from its cache.
       schema: {type: string}
     pretty:
       name: pretty
       in: query
       allowEmptyValue: true
-      description: Indent the JSON, whatever the value
+      description: Indents the JSON response. The value is ignored.
       schema: {type: string}
     near:
       name: near
       in: query
-      description: Name of the node whose rows come first; `_agent` for the agent's own
+      description: Name of the node whose entries are listed first. `_agent` selects this agent's node.
       schema: {type: string}
     node_meta:
       name: node-meta
       in: query
-      description: key:value that the node has to have; may be repeated
+      description: Returns only results on nodes with this metadata, given as `key:value`. Can be repeated.
       schema: {type: array, items: {type: string}}
     tag:
       name: tag
       in: query
-      description: A tag that the instance has to have, in any case; may be repeated
+      description: Returns only instances with this tag (case-insensitive). Can be repeated.
       schema: {type: array, items: {type: string}}
     passing:
       name: passing
       in: query
       allowEmptyValue: true
-      description: Only instances whose checks are all passing; may say 1, true, 0, false
+      description: |-
+        Returns only instances whose checks are all passing. The optional value is `true`, `1`, `false` or `0`.
       schema: {type: string}
     recurse:
       name: recurse
       in: query
       allowEmptyValue: true
-      description: All keys that begin with this one
+      description: Treats the key as a prefix and applies the request to all keys under it.
       schema: {type: string}
     keys:
       name: keys
       in: query
       allowEmptyValue: true
-      description: Only names of keys
+      description: Returns only the names of the keys under the prefix.
       schema: {type: string}
     separator:
       name: separator
       in: query
-      description: Cut names after the first separator behind the prefix
+      description: With `keys`, lists names only up to the first occurrence of this separator after the prefix.
       schema: {type: string}
     raw:
       name: raw
       in: query
       allowEmptyValue: true
-      description: The bare value
+      description: Returns the value itself instead of JSON.
       schema: {type: string}
     flags:
       name: flags
       in: query
-      description: A number kept beside the value
+      description: An unsigned 64-bit integer that is stored with the value for the application's use.
       schema: {type: integer, format: uint64}
     cas:
       name: cas
       in: query
-      description: 'Only if the key''s ModifyIndex is this; 0: only if there is no key'
+      description: |-
+        Check-and-set: applies the change only if the current `ModifyIndex` equals this value. When writing a key, 0
+        means that the key must not exist.
       schema: {type: integer, format: uint64}
     acquire:
       name: acquire
       in: query
-      description: Lock the key for a session
+      description: Acquires the key's lock for the session with this ID.
       schema: {type: string}
     release:
       name: release
       in: query
-      description: Unlock the key of a session
+      description: Releases the lock that the session with this ID holds on the key.
       schema: {type: string}
     wan:
       name: wan
       in: query
-      description: The servers of all datacenters; null on a client agent
+      description: Returns the servers of all datacenters instead. A client agent returns `null`.
       schema: {type: string}
     segment:
       name: segment
       in: query
-      description: '_all or none'
+      description: Must be empty or `_all`, because network segments are not supported.
       schema: {type: string}
     prune:
       name: prune
       in: query
       allowEmptyValue: true
-      description: Forget the member, too
+      description: Also removes the node from the member list.
       schema: {type: string}
     enable:
       name: enable
       in: query
-      description: true or false
+      description: '`true` enables maintenance mode and `false` disables it.'
       schema: {type: boolean}
+      required: true
     reason:
       name: reason
       in: query
-      description: Why, for people
+      description: A human-readable reason, stored in the notes of the maintenance check.
       schema: {type: string}
     format:
       name: format
       in: query
-      description: text, or prometheus for metrics
+      description: '`text` returns only the aggregated status, as plain text.'
       schema: {type: string}
     hash:
       name: hash
       in: query
-      description: The X-Consul-ContentHash that the client knows
+      description: Makes the request a blocking query. Use the `X-Consul-ContentHash` of the previous response.
       schema: {type: string}
     note:
       name: note
       in: query
-      description: Becomes the output of the check
+      description: A message to store as the check's output.
       schema: {type: string}
     replace_existing_checks:
       name: replace-existing-checks
       in: query
       allowEmptyValue: true
-      description: Remove checks of the service that are not in the request
+      description: Removes existing checks of the instance that are not in the request.
+      schema: {type: string}
+    filter:
+      name: filter
+      in: query
+      description: A filter expression that each result must match.
       schema: {type: string}
   headers:
     X-Consul-Index:
-      description: Index of the answer; ask again with it to hear of the next change
+      description: Index of the result. Send it as `index` to wait for the next change.
       schema: {type: integer, format: uint64, minimum: 1}
     X-Consul-KnownLeader:
-      description: Whether the answering server knows a leader
+      description: Whether the responding server knows the current leader.
       schema: {type: boolean}
     X-Consul-LastContact:
-      description: An upper bound for the age of the data in milliseconds
+      description: An upper bound for the age of the data, in milliseconds.
       schema: {type: integer}
     X-Consul-Effective-Consistency:
-      description: How the answer was read
+      description: The consistency mode that was used.
       schema: {type: string, enum: [leader, consistent, stale]}
   responses:
     BadRequest:
-      description: A parameter or the body is wrong; the text says what
+      description: A parameter or the request body is invalid.
       content:
         text/plain:
           schema: {type: string}
-    Refused:
-      description: Refused by the servers, or no leader; the text says why
+    ServerError:
+      description: The servers rejected the request, or there is no leader.
       content:
         text/plain:
           schema: {type: string}
     TooLarge:
-      description: The body is longer than allowed
+      description: The request body exceeds the size limit.
       content:
         text/plain:
           schema: {type: string}
     Overloaded:
-      description: Too many writes under way, try again later
+      description: Too many writes are pending. Retry later.
       content:
         text/plain:
           schema: {type: string}
-    Unknown:
-      description: There is none of that name
+    NotFound:
+      description: The resource does not exist.
       content:
         text/plain:
           schema: {type: string}
     AclForbidden:
-      description: The token is unknown, or lacks the right that the text names
+      description: The token is unknown or lacks a required permission.
       content:
         text/plain:
           schema: {type: string}
     AclDisabled:
-      description: Access control is off
+      description: ACLs are disabled.
       content:
         text/plain:
           schema: {type: string}
-    NoPrometheus:
-      description: Prometheus is not enabled
+    PrometheusDisabled:
+      description: The Prometheus format is disabled. Set `telemetry.prometheus_retention_time` to enable it.
       content:
         text/plain:
           schema: {type: string}
-    NoKey:
-      description: No such key, or none below the prefix; no body
+    KeyNotFound:
+      description: The key does not exist, or no key has the prefix. The body is empty.
       headers:
-        X-Consul-Index:
-          $ref: '#/components/headers/X-Consul-Index'
+        X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
   schemas:
     AclLinks:
       type: array
-      description: Each by its ID or its name
+      description: References to policies or roles, each by `ID` or `Name`.
       items:
         type: object
         properties:
@@ -3438,81 +3441,105 @@ components:
           Name: {type: string}
     AclServiceIdentities:
       type: array
-      description: The rules that a service needs to register and discover
+      description: |-
+        Service identities. Each grants the permissions to register one service and to discover other services.
       items:
         type: object
         properties:
-          ServiceName: {type: string}
-          Datacenters: {type: array, items: {type: string}}
+          ServiceName: {type: string, description: Name of the service.}
+          Datacenters:
+            type: array
+            items: {type: string}
+            description: Datacenters in which it applies. Empty means all datacenters.
     AclNodeIdentities:
       type: array
-      description: The rules that an agent needs
+      description: Node identities. Each grants the permissions that the agent on one node needs.
       items:
         type: object
         properties:
-          NodeName: {type: string}
-          Datacenter: {type: string}
+          NodeName: {type: string, description: Name of the node.}
+          Datacenter: {type: string, description: Name of the datacenter.}
     AclTemplatedPolicies:
       type: array
+      description: Policies generated from built-in templates.
       items:
         type: object
         properties:
-          TemplateName: {type: string, description: 'builtin/service, builtin/node, builtin/dns, builtin/nomad-server or builtin/nomad-client'}
-          TemplateVariables: {type: object, properties: {Name: {type: string}}}
-          Datacenters: {type: array, items: {type: string}}
+          TemplateName:
+            type: string
+            description: |-
+              `builtin/service`, `builtin/node`, `builtin/dns`, `builtin/nomad-server` or `builtin/nomad-client`.
+          TemplateVariables:
+            type: object
+            properties:
+              Name: {type: string}
+          Datacenters:
+            type: array
+            items: {type: string}
+            description: Datacenters in which it applies. Empty means all datacenters.
     AclToken:
       type: object
-      description: Empty lists are absent
+      description: An ACL token. Empty lists are omitted from responses.
       properties:
-        AccessorID: {type: string}
-        SecretID: {type: string}
-        Description: {type: string}
+        AccessorID: {type: string, description: Public identifier of the token.}
+        SecretID: {type: string, description: Secret that clients send to authenticate.}
+        Description: {type: string, description: A human-readable description.}
         Policies: {$ref: '#/components/schemas/AclLinks'}
         Roles: {$ref: '#/components/schemas/AclLinks'}
         ServiceIdentities: {$ref: '#/components/schemas/AclServiceIdentities'}
         NodeIdentities: {$ref: '#/components/schemas/AclNodeIdentities'}
         TemplatedPolicies: {$ref: '#/components/schemas/AclTemplatedPolicies'}
-        Local: {type: boolean}
-        ExpirationTTL: {type: string, description: 'Only when it is created, 1m to 24h'}
-        ExpirationTime: {type: string, format: date-time}
+        Local: {type: boolean, description: Whether the token is valid only in this datacenter.}
+        ExpirationTTL:
+          type: string
+          description: Lifetime of the token, from `1m` to `24h`. Accepted only when the token is created.
+        ExpirationTime: {type: string, format: date-time, description: Time at which the token expires.}
         CreateTime: {type: string, format: date-time}
-        Hash: {type: string}
-        CreateIndex: {type: integer}
-        ModifyIndex: {type: integer}
+        Hash: {type: string, description: Hash of the object's content.}
+        CreateIndex: {type: integer, description: Raft index at which the object was created.}
+        ModifyIndex: {type: integer, description: Raft index of the object's last change.}
     AclPolicy:
       type: object
+      description: A named set of ACL rules.
       properties:
         ID: {type: string}
         Name: {type: string}
-        Description: {type: string}
-        Rules: {type: string, description: 'HCL or JSON; absent in lists'}
-        Datacenters: {type: [array, 'null'], items: {type: string}}
-        Hash: {type: string}
-        CreateIndex: {type: integer}
-        ModifyIndex: {type: integer}
+        Description: {type: string, description: A human-readable description.}
+        Rules: {type: string, description: The rules in HCL or JSON. Omitted from list responses.}
+        Datacenters:
+          type: [array, 'null']
+          items: {type: string}
+          description: Datacenters in which it applies. Empty means all datacenters.
+        Hash: {type: string, description: Hash of the object's content.}
+        CreateIndex: {type: integer, description: Raft index at which the object was created.}
+        ModifyIndex: {type: integer, description: Raft index of the object's last change.}
     AclRole:
       type: object
+      description: A named set of policies and identities that can be linked to tokens.
       properties:
         ID: {type: string}
         Name: {type: string}
-        Description: {type: string}
+        Description: {type: string, description: A human-readable description.}
         Policies: {$ref: '#/components/schemas/AclLinks'}
         ServiceIdentities: {$ref: '#/components/schemas/AclServiceIdentities'}
         NodeIdentities: {$ref: '#/components/schemas/AclNodeIdentities'}
         TemplatedPolicies: {$ref: '#/components/schemas/AclTemplatedPolicies'}
-        Hash: {type: string}
-        CreateIndex: {type: integer}
-        ModifyIndex: {type: integer}
-    AclRight:
+        Hash: {type: string, description: Hash of the object's content.}
+        CreateIndex: {type: integer, description: Raft index at which the object was created.}
+        ModifyIndex: {type: integer, description: Raft index of the object's last change.}
+    AclPermission:
       type: object
+      description: A permission to check.
       properties:
-        Resource: {type: string, description: 'As in rules: key, service, node ...'}
-        Segment: {type: string, description: The name}
-        Access: {type: string, description: 'read, list or write'}
-        Allow: {type: boolean, description: Only in answers}
+        Resource:
+          type: string
+          description: Resource type as written in ACL rules, such as `key`, `service` or `node`.
+        Segment: {type: string, description: Name of the resource.}
+        Access: {type: string, description: '`read`, `list` or `write`.'}
+        Allow: {type: boolean, description: Whether the token has the permission. Present only in responses.}
     UiNode:
       type: object
-      description: Tags of services and checks are null when there are none
+      description: A node with its services and checks. The tags of a service or check are `null` if there are none.
       properties:
         ID: {type: string}
         Node: {type: string}
@@ -3520,36 +3547,26 @@ components:
         TaggedAddresses:
           type: [object, 'null']
           additionalProperties: {type: string}
-        Meta:
-          type: [object, 'null']
-          additionalProperties: {type: string}
-        Services:
-          type: array
-          items:
-            $ref: '#/components/schemas/NodeService'
-        Checks:
-          type: array
-          items:
-            $ref: '#/components/schemas/HealthCheck'
+          description: Additional addresses by name, such as `lan` and `wan`.
+        Meta: {type: [object, 'null'], additionalProperties: {type: string}, description: Key/value metadata.}
+        Services: {type: array, items: {$ref: '#/components/schemas/NodeService'}}
+        Checks: {type: array, items: {$ref: '#/components/schemas/HealthCheck'}}
     UiService:
       type: object
+      description: A summary of one service.
       properties:
         Name: {type: string}
-        Datacenter: {type: string}
-        Tags:
-          type: [array, 'null']
-          items: {type: string}
-        Nodes:
-          type: array
-          items: {type: string}
+        Datacenter: {type: string, description: Name of the datacenter.}
+        Tags: {type: [array, 'null'], items: {type: string}, description: Tags of all instances.}
+        Nodes: {type: array, items: {type: string}, description: Names of the nodes that have an instance.}
         ExternalSources:
-          description: Of the instances' metadata `external-source`
           type: [array, 'null']
           items: {type: string}
+          description: Values of the instances' `external-source` metadata.
         InstanceCount: {type: integer}
         ChecksPassing:
-          description: Checks of the instances and of their nodes, each once
           type: integer
+          description: Number of passing checks of the instances and their nodes. Each check is counted once.
         ChecksWarning: {type: integer}
         ChecksCritical: {type: integer}
         GatewayConfig: {type: object}
@@ -3557,16 +3574,25 @@ components:
         ConnectedWithGateway: {type: boolean}
     Session:
       type: object
+      description: A session, which can hold locks on keys.
       properties:
         ID: {type: string}
         Name: {type: string}
-        Node: {type: string}
-        LockDelay: {type: integer, format: int64, description: Nanoseconds}
-        Behavior: {type: string, enum: [release, delete]}
-        TTL: {type: string}
+        Node: {type: string, description: Node that the session belongs to.}
+        LockDelay:
+          type: integer
+          format: int64
+          description: |-
+            Time in nanoseconds during which the session's locks cannot be acquired again after it is invalidated.
+        Behavior:
+          type: string
+          enum: [release, delete]
+          description: Whether locked keys are released or deleted when the session is invalidated.
+        TTL: {type: string, description: The session's TTL. Empty if it has none.}
         NodeChecks:
           type: array
           items: {type: string}
+          description: IDs of node checks. The session is invalidated when one becomes critical.
         ServiceChecks:
           type: [array, 'null']
           items:
@@ -3574,11 +3600,12 @@ components:
             properties:
               ID: {type: string}
               Namespace: {type: string}
-        CreateIndex: {type: integer, format: int64}
-        ModifyIndex: {type: integer, format: int64}
+          description: Service checks. The session is invalidated when one becomes critical.
+        CreateIndex: {type: integer, format: int64, description: Raft index at which the object was created.}
+        ModifyIndex: {type: integer, format: int64, description: Raft index of the object's last change.}
     TxnOp:
       type: object
-      description: One member
+      description: One operation of a transaction. Set exactly one of `KV`, `Node`, `Service` and `Check`.
       properties:
         KV:
           type: object
@@ -3600,91 +3627,104 @@ components:
                 - delete-tree
                 - delete-cas
             Key: {type: string}
-            Value: {type: string, format: byte}
+            Value: {type: string, description: The Base64-encoded value., contentEncoding: base64}
             Flags: {type: integer, format: int64}
-            Index: {type: integer, format: int64}
-            Session: {type: string}
+            Index:
+              type: integer
+              format: int64
+              description: Expected `ModifyIndex`, for `cas`, `check-index` and `delete-cas`.
+            Session: {type: string, description: 'Session ID, for `lock`, `unlock` and `check-session`.'}
         Node:
           type: object
           properties:
             Verb: {type: string, enum: [set, cas, get, delete, delete-cas]}
-            Node:
-              $ref: '#/components/schemas/Node'
+            Node: {$ref: '#/components/schemas/Node'}
         Service:
           type: object
           properties:
             Verb: {type: string, enum: [set, cas, get, delete, delete-cas]}
             Node: {type: string}
-            Service:
-              $ref: '#/components/schemas/NodeService'
+            Service: {$ref: '#/components/schemas/NodeService'}
         Check:
           type: object
           properties:
             Verb: {type: string, enum: [set, cas, get, delete, delete-cas]}
-            Check:
-              $ref: '#/components/schemas/HealthCheck'
+            Check: {$ref: '#/components/schemas/HealthCheck'}
     TxnResult:
       type: object
+      description: The outcome of a transaction.
       properties:
         Results:
           type: [array, 'null']
           items:
             type: object
-            description: One member
             properties:
-              KV:
-                $ref: '#/components/schemas/KvPair'
-              Node:
-                $ref: '#/components/schemas/Node'
-              Service:
-                $ref: '#/components/schemas/NodeService'
-              Check:
-                $ref: '#/components/schemas/HealthCheck'
+              KV: {$ref: '#/components/schemas/KvPair'}
+              Node: {$ref: '#/components/schemas/Node'}
+              Service: {$ref: '#/components/schemas/NodeService'}
+              Check: {$ref: '#/components/schemas/HealthCheck'}
+          description: Results of the operations. Each result has exactly one field.
         Errors:
           type: [array, 'null']
           items:
             type: object
             properties:
-              OpIndex: {type: integer}
-              What: {type: string}
+              OpIndex: {type: integer, description: Zero-based position of the operation that failed.}
+              What: {type: string, description: The error message.}
     SessionRequest:
       type: object
+      description: The definition of a new session.
       properties:
-        Node: {type: string}
+        Node: {type: string, description: Node that the session belongs to. Defaults to the agent's node.}
         Name: {type: string}
         LockDelay:
           oneOf:
-            - {type: string}
-            - {type: integer, format: int64}
-          description: A duration as text, or a number of nanoseconds; below 1000 of seconds
-        Behavior: {type: string, enum: [release, delete]}
-        TTL: {type: string}
+            - type: string
+            - type: integer
+              format: int64
+          description: |-
+            Time during which the session's locks cannot be acquired again after it is invalidated. Defaults to `15s`.
+            A number below 1000 is read as seconds, and a larger number as nanoseconds.
+        Behavior:
+          type: string
+          enum: [release, delete]
+          description: Whether locked keys are released (the default) or deleted when the session is invalidated.
+        TTL:
+          type: string
+          description: |-
+            A duration from `session_ttl_min` to `24h`. The session is invalidated if it is not renewed within twice
+            this duration.
         NodeChecks:
           type: array
           items: {type: string}
-        Checks:
-          type: array
-          items: {type: string}
+          description: |-
+            IDs of node checks. The session is invalidated when one becomes critical. Defaults to `["serfHealth"]`.
+        Checks: {type: array, items: {type: string}, description: Older name of `NodeChecks`.}
         ServiceChecks:
           type: array
           items:
             type: object
             properties:
               ID: {type: string}
+          description: Service checks. The session is invalidated when one becomes critical.
     PreparedQuery:
       type: object
+      description: A stored service lookup that can be executed over HTTP and DNS.
       required: [Service]
       properties:
         ID: {type: string}
         Name: {type: string}
-        Session: {type: string, description: 'The query goes with this session'}
-        Token: {type: string}
+        Session: {type: string, description: ID of a session. The query is deleted when the session is invalidated.}
+        Token:
+          type: string
+          description: ACL token that the query is executed with, instead of the caller's token.
         Template:
           type: object
           properties:
             Type: {type: string, enum: ['', name_prefix_match]}
-            Regexp: {type: string}
+            Regexp: {type: string, description: 'RE2 expression whose groups are available as `${match(N)}`.'}
             RemoveEmptyTags: {type: boolean}
+          description: Makes the query a template that matches every name that starts with `Name`.
         Service:
           type: object
           required: [Service]
@@ -3693,131 +3733,160 @@ components:
             Failover:
               type: object
               properties:
-                NearestN: {type: integer}
-                Datacenters: {type: [array, 'null'], items: {type: string}}
+                NearestN:
+                  type: integer
+                  description: Number of nearest datacenters to try when no local instance matches.
+                Datacenters:
+                  type: [array, 'null']
+                  items: {type: string}
+                  description: Datacenters to try next, in order.
                 Targets:
                   type: [array, 'null']
-                  items: {type: object, properties: {Datacenter: {type: string}}}
-            OnlyPassing: {type: boolean}
-            IgnoreCheckIDs: {type: [array, 'null'], items: {type: string}}
-            Near: {type: string}
-            Tags: {type: [array, 'null'], items: {type: string}}
-            NodeMeta: {type: [object, 'null'], additionalProperties: {type: string}}
-            ServiceMeta: {type: [object, 'null'], additionalProperties: {type: string}}
-            Connect: {type: boolean}
+                  items:
+                    type: object
+                    properties:
+                      Datacenter: {type: string, description: Name of the datacenter.}
+            OnlyPassing:
+              type: boolean
+              description: Whether to also exclude instances that have a check in the warning state.
+            IgnoreCheckIDs: {type: [array, 'null'], items: {type: string}, description: IDs of checks to ignore.}
+            Near: {type: string, description: 'Node whose instances are listed first, or `_agent` or `_ip`.'}
+            Tags:
+              type: [array, 'null']
+              items: {type: string}
+              description: Tags that an instance must have. A tag prefixed with `!` must be absent.
+            NodeMeta:
+              type: [object, 'null']
+              additionalProperties: {type: string}
+              description: Metadata that the instance's node must have.
+            ServiceMeta:
+              type: [object, 'null']
+              additionalProperties: {type: string}
+              description: Metadata that the instance must have.
+            Connect:
+              type: boolean
+              description: If `true`, no instance matches, because the service mesh is not supported.
         DNS:
           type: object
           properties:
-            TTL: {type: string}
-        CreateIndex: {type: integer}
-        ModifyIndex: {type: integer}
+            TTL: {type: string, description: TTL of DNS answers.}
+        CreateIndex: {type: integer, description: Raft index at which the object was created.}
+        ModifyIndex: {type: integer, description: Raft index of the object's last change.}
     PreparedQueryResult:
       type: object
+      description: The result of executing a prepared query.
       properties:
         Service: {type: string}
-        Nodes:
-          type: array
-          items:
-            $ref: '#/components/schemas/ServiceEntry'
+        Nodes: {type: array, items: {$ref: '#/components/schemas/ServiceEntry'}}
         DNS:
           type: object
           properties:
-            TTL: {type: string}
-        Datacenter: {type: string}
-        Failovers: {type: integer}
+            TTL: {type: string, description: TTL of DNS answers.}
+        Datacenter: {type: string, description: Datacenter that provided the instances.}
+        Failovers: {type: integer, description: Number of remote datacenters that were queried.}
     Locality:
       type: object
-      description: Only kept and given back
+      description: A region and zone. Stored and returned, but not used for routing.
       properties:
         Region: {type: string}
         Zone: {type: string}
     Node:
       type: object
-      required: [ID, Node, Address, Datacenter]
+      description: A node in the catalog.
+      required: [Node]
       properties:
-        ID: {type: string}
-        Node: {type: string}
-        Address: {type: string}
-        Datacenter: {type: string}
-        TaggedAddresses: {type: [object, 'null'], additionalProperties: {type: string}}
-        Meta: {type: [object, 'null'], additionalProperties: {type: string}}
+        ID: {type: string, description: UUID of the node. It can be empty.}
+        Node: {type: string, description: Name of the node.}
+        Address: {type: string, description: IP address or host name of the node.}
+        Datacenter: {type: string, description: Name of the datacenter.}
+        TaggedAddresses:
+          type: [object, 'null']
+          additionalProperties: {type: string}
+          description: Additional addresses by name, such as `lan` and `wan`.
+        Meta: {type: [object, 'null'], additionalProperties: {type: string}, description: Key/value metadata.}
         Locality: {$ref: '#/components/schemas/Locality'}
-        CreateIndex: {type: integer, format: uint64}
-        ModifyIndex: {type: integer, format: uint64}
+        CreateIndex: {type: integer, format: uint64, description: Raft index at which the object was created.}
+        ModifyIndex: {type: integer, format: uint64, description: Raft index of the object's last change.}
     ServiceAddress:
       type: object
+      description: An additional address of a service instance.
       properties:
         Address: {type: string}
-        Port: {type: integer}
+        Port: {type: integer, description: Port of the instance.}
     Weights:
       type: object
-      description: Of weights that are given, an absent member is 0; absent ones are 1 and 1
+      description: |-
+        Load-balancing weights for DNS SRV records and HAProxy. Both weights are 1 if the object is omitted. If it is
+        present, an omitted field is 0.
       properties:
-        Passing: {type: integer}
-        Warning: {type: integer}
+        Passing: {type: integer, description: Weight while all checks are passing.}
+        Warning: {type: integer, description: Weight while a check is in the warning state.}
     NodeService:
       type: object
-      required: [ID, Service, Tags, Address, Port]
+      description: A service instance in the catalog.
+      required: [Service]
       properties:
-        Kind: {type: string}
-        ID: {type: string}
-        Service: {type: string}
-        Tags: {type: array, items: {type: string}}
-        Address: {type: string}
+        Kind: {type: string, description: Service kind. Empty for a regular service.}
+        ID: {type: string, description: 'ID of the instance, unique on its node. Defaults to the service name.'}
+        Service: {type: string, description: Name of the service.}
+        Tags: {type: [array, 'null'], items: {type: string}, description: Tags of the instance.}
+        Address: {type: string, description: 'Address of the instance. If empty, use the node''s address.'}
         TaggedAddresses:
           type: object
-          additionalProperties:
-            $ref: '#/components/schemas/ServiceAddress'
-        Meta: {type: [object, 'null'], additionalProperties: {type: string}}
-        Port: {type: integer}
-        SocketPath: {type: string, description: Only kept and given back}
+          additionalProperties: {$ref: '#/components/schemas/ServiceAddress'}
+          description: Additional addresses by name, such as `lan` and `wan`.
+        Meta: {type: [object, 'null'], additionalProperties: {type: string}, description: Key/value metadata.}
+        Port: {type: integer, description: Port of the instance.}
+        SocketPath:
+          type: string
+          description: Path of the instance's Unix socket. Stored and returned, but not used.
         Locality: {$ref: '#/components/schemas/Locality'}
-        Weights:
-          $ref: '#/components/schemas/Weights'
-        EnableTagOverride: {type: boolean}
-        Proxy: {type: object}
-        Connect: {type: object}
-        CreateIndex: {type: integer, format: uint64}
-        ModifyIndex: {type: integer, format: uint64}
+        Weights: {$ref: '#/components/schemas/Weights'}
+        EnableTagOverride:
+          type: boolean
+          description: Whether tags that are changed in the catalog take precedence over the agent's tags.
+        Proxy: {type: object, description: 'Service mesh configuration. Stored and returned, but not used.'}
+        Connect: {type: object, description: 'Service mesh configuration. Stored and returned, but not used.'}
+        CreateIndex: {type: integer, format: uint64, description: Raft index at which the object was created.}
+        ModifyIndex: {type: integer, format: uint64, description: Raft index of the object's last change.}
     NodeServices:
       type: object
+      description: A node and its service instances by ID.
       properties:
-        Node:
-          $ref: '#/components/schemas/Node'
-        Services:
-          type: object
-          additionalProperties:
-            $ref: '#/components/schemas/NodeService'
+        Node: {$ref: '#/components/schemas/Node'}
+        Services: {type: object, additionalProperties: {$ref: '#/components/schemas/NodeService'}}
     NodeServiceList:
       type: object
-      description: Both null for an unknown node
+      description: A node and its service instances. Both fields are `null` for an unknown node.
       properties:
         Node:
-          $ref: '#/components/schemas/Node'
-        Services:
-          type: array
-          items:
-            $ref: '#/components/schemas/NodeService'
+          oneOf:
+            - type: 'null'
+            - $ref: '#/components/schemas/Node'
+        Services: {type: [array, 'null'], items: {$ref: '#/components/schemas/NodeService'}}
     CatalogService:
       type: object
+      description: A service instance combined with its node.
       properties:
-        ID: {type: string}
-        Node: {type: string}
-        Address: {type: string}
-        Datacenter: {type: string}
-        TaggedAddresses: {type: [object, 'null'], additionalProperties: {type: string}}
-        NodeMeta: {type: [object, 'null'], additionalProperties: {type: string}}
+        ID: {type: string, description: UUID of the node.}
+        Node: {type: string, description: Name of the node.}
+        Address: {type: string, description: Address of the node.}
+        Datacenter: {type: string, description: Name of the datacenter.}
+        TaggedAddresses:
+          type: [object, 'null']
+          additionalProperties: {type: string}
+          description: Additional addresses by name, such as `lan` and `wan`.
+        NodeMeta:
+          type: [object, 'null']
+          additionalProperties: {type: string}
+          description: Key/value metadata of the node.
         ServiceKind: {type: string}
-        ServiceID: {type: string}
-        ServiceName: {type: string}
+        ServiceID: {type: string, description: ID of the instance.}
+        ServiceName: {type: string, description: Name of the service.}
         ServiceTags: {type: array, items: {type: string}}
-        ServiceAddress: {type: string}
-        ServiceTaggedAddresses:
-          type: object
-          additionalProperties:
-            $ref: '#/components/schemas/ServiceAddress'
-        ServiceWeights:
-          $ref: '#/components/schemas/Weights'
+        ServiceAddress: {type: string, description: 'Address of the instance. If empty, use `Address`.'}
+        ServiceTaggedAddresses: {type: object, additionalProperties: {$ref: '#/components/schemas/ServiceAddress'}}
+        ServiceWeights: {$ref: '#/components/schemas/Weights'}
         ServiceMeta: {type: object, additionalProperties: {type: string}}
         ServicePort: {type: integer}
         ServiceSocketPath: {type: string}
@@ -3825,332 +3894,406 @@ components:
         ServiceEnableTagOverride: {type: boolean}
         ServiceProxy: {type: object}
         ServiceConnect: {type: object}
-        CreateIndex: {type: integer, format: uint64}
-        ModifyIndex: {type: integer, format: uint64}
+        CreateIndex: {type: integer, format: uint64, description: Raft index at which the object was created.}
+        ModifyIndex: {type: integer, format: uint64, description: Raft index of the object's last change.}
     HealthCheckDefinition:
       type: object
-      description: How an external monitor is to run the check; the servers only keep it
+      description: Instructions for an external monitor. The servers store the definition but do not run the check.
       properties:
-        Interval: {type: string, examples: [10s]}
-        Timeout: {type: string, examples: [10s]}
-        DeregisterCriticalServiceAfter: {type: string, examples: [10s]}
-        HTTP: {type: string}
-        Header: {type: object}
-        Method: {type: string}
-        Body: {type: string}
-        DisableRedirects: {type: boolean}
-        TLSServerName: {type: string}
-        TLSSkipVerify: {type: boolean}
-        TCP: {type: string}
-        TCPUseTLS: {type: boolean}
-        UDP: {type: string}
-        OutputMaxSize: {type: integer}
-        ScriptArgs: {type: array, items: {type: string}}
-        DockerContainerID: {type: string}
-        Shell: {type: string}
-        GRPC: {type: string}
-        GRPCUseTLS: {type: boolean}
-        H2PING: {type: string}
-        H2PingUseTLS: {type: boolean}
+        Interval: {type: string, examples: [10s], description: Time between runs.}
+        Timeout: {type: string, examples: [10s], description: Timeout of one run.}
+        DeregisterCriticalServiceAfter:
+          type: string
+          examples: [10s]
+          description: |-
+            Deregisters the service after the check has been critical for this long. The minimum is one minute.
+        HTTP: {type: string, description: URL of an HTTP check.}
+        Header: {type: object, description: 'HTTP headers, as a map from name to list of values.'}
+        Method: {type: string, description: HTTP method. Defaults to `GET`.}
+        Body: {type: string, description: HTTP request body.}
+        DisableRedirects:
+          type: boolean
+          description: Whether to treat a redirect as the final response instead of following it.
+        TLSServerName: {type: string, description: Server name to send as SNI and to verify in the certificate.}
+        TLSSkipVerify: {type: boolean, description: Whether to skip certificate verification.}
+        TCP: {type: string, description: 'Address of a TCP check, as `host:port`.'}
+        TCPUseTLS: {type: boolean, description: Whether the TCP check performs a TLS handshake.}
+        UDP: {type: string, description: 'Address of a UDP check, as `host:port`.'}
+        OutputMaxSize: {type: integer, description: Maximum number of output bytes to store.}
+        ScriptArgs:
+          type: array
+          items: {type: string}
+          description: Command and arguments of a script or Docker check.
+        DockerContainerID: {type: string, description: Container in which a Docker check runs its command.}
+        Shell: {type: string, description: Accepted for compatibility with Consul. Has no effect.}
+        GRPC: {type: string, description: 'Address of a gRPC check, as `host:port[/service]`.'}
+        GRPCUseTLS: {type: boolean, description: Whether the gRPC check uses TLS.}
+        H2PING: {type: string, description: 'Address of an HTTP/2 ping check, as `host:port`.'}
+        H2PingUseTLS: {type: boolean, description: Whether the HTTP/2 ping check uses TLS.}
         OSService: {type: string}
         SessionName: {type: string}
-        AliasNode: {type: string}
-        AliasService: {type: string}
-        TTL: {type: string, examples: [10s]}
+        AliasNode:
+          type: string
+          description: Node whose health an alias check mirrors, or the node of `AliasService`.
+        AliasService: {type: string, description: ID of the service instance whose health an alias check mirrors.}
+        TTL:
+          type: string
+          examples: [10s]
+          description: The check becomes critical if it is not updated within this duration.
     HealthCheck:
       type: object
+      description: A health check and its current status.
       properties:
         Node: {type: string}
-        CheckID: {type: string}
+        CheckID: {type: string, description: 'ID of the check, unique on its node.'}
         Name: {type: string}
-        Status:
-          $ref: '#/components/schemas/CheckStatus'
-        Since: {type: string, format: date-time, description: When the check got its status; absent when nobody told. Not in Consul}
-        Notes: {type: string}
-        Output: {type: string}
-        ServiceID: {type: string}
-        ServiceName: {type: string}
-        ServiceTags: {type: array, items: {type: string}}
-        Type: {type: string}
-        Interval: {type: string, description: Absent when the check does not run by itself}
-        Timeout: {type: string, description: Absent for the default}
-        Definition:
-          $ref: '#/components/schemas/HealthCheckDefinition'
-        CreateIndex: {type: integer, format: uint64}
-        ModifyIndex: {type: integer, format: uint64}
+        Status: {$ref: '#/components/schemas/CheckStatus'}
+        Since:
+          type: string
+          format: date-time
+          description: Time of the last status change. Omitted if unknown. Not in Consul.
+        Notes: {type: string, description: Human-readable notes.}
+        Output: {type: string, description: Output of the check.}
+        ServiceID: {type: string, description: ID of the service instance. Empty for a node check.}
+        ServiceName: {type: string, description: Name of the service.}
+        ServiceTags: {type: [array, 'null'], items: {type: string}}
+        Type: {type: string, description: 'Check type, such as `http`, `tcp` or `ttl`.'}
+        Interval:
+          type: string
+          description: Time between runs. Omitted for checks that the agent does not run periodically.
+        Timeout: {type: string, description: Timeout of one run. Omitted if the default applies.}
+        Definition: {$ref: '#/components/schemas/HealthCheckDefinition'}
+        CreateIndex: {type: integer, format: uint64, description: Raft index at which the object was created.}
+        ModifyIndex: {type: integer, format: uint64, description: Raft index of the object's last change.}
     HealthSummary:
       type: object
+      description: The overall health of the cluster and its current problems.
       properties:
-        State:
-          $ref: '#/components/schemas/HealthState'
-        Message: {type: string, description: One sentence that says what users of the services notice}
-        Leader: {type: boolean, description: 'Whether the servers have a leader that answers; without one this is the last known state'}
-        Complete: {type: boolean, description: Whether the token may see all that counts}
-        Services: {type: integer, description: How many there are}
+        State: {$ref: '#/components/schemas/HealthState'}
+        Message: {type: string, description: A one-sentence summary.}
+        Leader:
+          type: boolean
+          description: Whether the cluster has a reachable leader. If `false`, the summary shows the last known state.
+        Complete: {type: boolean, description: Whether the token may read all data that the summary is based on.}
+        Services: {type: integer, description: Number of services.}
         Problems:
           type: array
-          description: The worst first
           items:
             type: object
             properties:
-              State:
-                $ref: '#/components/schemas/HealthState'
-              Kind: {type: string, enum: [servers, service, haproxy, node]}
-              Name: {type: string, description: Of the service or node}
-              Message: {type: string}
-              Since: {type: string, format: date-time, nullable: true}
-              Healthy: {type: integer}
-              Instances: {type: integer}
-              Suppressed: {type: boolean, description: Whether the finding about a node names this service already}
+              State: {$ref: '#/components/schemas/HealthState'}
+              Kind:
+                type: string
+                enum: [servers, service, haproxy, node]
+                description: Service kind. Empty for a regular service.
+              Name: {type: string, description: Name of the affected service or node. Empty for the servers.}
+              Message: {type: string, description: A one-sentence description of the problem.}
+              Since: {type: [string, 'null'], format: date-time, description: Time at which the problem started.}
+              Healthy: {type: integer, description: Number of healthy instances.}
+              Instances: {type: integer, description: Total number of instances.}
+              Suppressed: {type: boolean, description: Whether another problem already covers this one.}
               Causes:
                 type: array
-                description: The checks that keep most instances out, at most five
                 items:
                   type: object
                   properties:
                     Node: {type: string}
-                    CheckID: {type: string}
+                    CheckID: {type: string, description: 'ID of the check, unique on its node.'}
                     Name: {type: string}
-                    Status:
-                      $ref: '#/components/schemas/CheckStatus'
-                    Since: {type: string, format: date-time, nullable: true}
-                    Output: {type: string, description: Its first line; of maintenance the reason}
-                    Changes: {type: integer, description: 'Within the last minute, if the check flaps; else 0'}
-                    Instances: {type: array, items: {type: string}}
-                    Remediation: {type: string, description: 'What to do, with a command; empty if that is not known'}
+                    Status: {$ref: '#/components/schemas/CheckStatus'}
+                    Since: {type: [string, 'null'], format: date-time}
+                    Output:
+                      type: string
+                      description: First line of the check's output, or the reason for maintenance.
+                    Changes:
+                      type: integer
+                      description: |-
+                        Number of status changes in the last minute if the check is flapping, and otherwise 0.
+                    Instances: {type: array, items: {type: string}, description: IDs of the affected instances.}
+                    Remediation: {type: string, description: A suggested next step. Empty if there is none.}
+                description: Up to five checks that cause the problem, ordered by the number of affected instances.
+          description: The current problems, most severe first.
     HealthState:
       type: string
+      description: |-
+        The state of the cluster or of one problem. `unknown` means that no problem is visible, but the token cannot
+        read all data.
       enum: [down, flapping, degraded, maintenance, unknown, healthy]
     HealthChange:
       type: object
+      description: One entry of the health history.
       properties:
-        ID: {type: string, description: Unique; later changes have larger ones}
-        Time: {type: string, format: date-time, description: By the clock of the agent that saw it}
+        ID: {type: string, description: Unique ID. Later changes have greater IDs.}
+        Time:
+          type: string
+          format: date-time
+          description: Time of the change, by the clock of the agent that observed it.
         Node: {type: string}
-        CheckID: {type: string, description: 'Empty: the service instance was registered or deregistered'}
-        Name: {type: string, description: Of the check}
-        ServiceID: {type: string}
-        ServiceName: {type: string}
-        From: {type: string, description: 'Status before; empty: it was not there'}
-        To: {type: string, description: 'Status after; empty: it is gone'}
-        Output: {type: string, description: First line of the output that came with it, at most 256 characters; of a maintenance its reason}
-    CheckStatus:
-      type: string
-      enum: [passing, warning, critical]
+        CheckID:
+          type: string
+          description: ID of the check. Empty if a service instance was registered or deregistered.
+        Name: {type: string, description: Name of the check.}
+        ServiceID: {type: string, description: ID of the service instance. Empty for a node check.}
+        ServiceName: {type: string, description: Name of the service.}
+        From: {type: string, description: Previous status. Empty if the check or instance was added.}
+        To: {type: string, description: New status. Empty if the check or instance was removed.}
+        Output:
+          type: string
+          at most 256 characters; of a maintenance its reason: null
+          description: First line of the check's output, truncated to 256 characters, or the reason for maintenance.
+    CheckStatus: {type: string, description: The status of a health check., enum: [passing, warning, critical]}
     ServiceEntry:
       type: object
+      description: A service instance with its node and the checks of both.
       required: [Node, Service, Checks]
       properties:
-        Node:
-          $ref: '#/components/schemas/Node'
-        Service:
-          $ref: '#/components/schemas/NodeService'
-        Checks:
-          type: array
-          items:
-            $ref: '#/components/schemas/HealthCheck'
-        PassingIndex: {type: integer, format: int64, description: 'The Raft index since which all checks of the instance and its node have been passing, or 0 if one is not passing. Only with passing-index. Not in Consul'}
+        Node: {$ref: '#/components/schemas/Node'}
+        Service: {$ref: '#/components/schemas/NodeService'}
+        Checks: {type: array, items: {$ref: '#/components/schemas/HealthCheck'}}
+        PassingIndex:
+          type: integer
+          format: int64
+          description: |-
+            Raft index since which all checks of the instance and its node have been passing, or 0 if a check is not
+            passing. Returned only with `passing-index`. Not in Consul.
     CatalogRegistration:
       type: object
+      description: A node, and optionally a service instance and checks, to write to the catalog.
       required: [Node]
       properties:
-        Datacenter: {type: string}
-        ID: {type: string}
-        Node: {type: string}
-        Address: {type: string}
-        TaggedAddresses: {type: [object, 'null'], additionalProperties: {type: string}}
-        NodeMeta: {type: [object, 'null'], additionalProperties: {type: string}}
+        Datacenter: {type: string, description: Name of the datacenter.}
+        ID: {type: string, description: UUID of the node.}
+        Node: {type: string, description: Name of the node.}
+        Address: {type: string, description: Address of the node. Required unless `SkipNodeUpdate` is set.}
+        TaggedAddresses:
+          type: [object, 'null']
+          additionalProperties: {type: string}
+          description: Additional addresses by name, such as `lan` and `wan`.
+        NodeMeta:
+          type: [object, 'null']
+          additionalProperties: {type: string}
+          description: Key/value metadata of the node.
         Locality: {$ref: '#/components/schemas/Locality'}
-        Service:
-          $ref: '#/components/schemas/NodeService'
-        Check:
-          $ref: '#/components/schemas/HealthCheck'
-        Checks:
-          type: array
-          items:
-            $ref: '#/components/schemas/HealthCheck'
-        SkipNodeUpdate: {type: boolean}
+        Service: {$ref: '#/components/schemas/NodeService'}
+        Check: {$ref: '#/components/schemas/HealthCheck'}
+        Checks: {type: array, items: {$ref: '#/components/schemas/HealthCheck'}}
+        SkipNodeUpdate: {type: boolean, description: Whether to leave an existing node unchanged.}
     CatalogDeregistration:
       type: object
+      description: A node, service instance or check to remove from the catalog.
       required: [Node]
       properties:
-        Datacenter: {type: string}
-        Node: {type: string}
-        ServiceID: {type: string}
-        CheckID: {type: string}
+        Datacenter: {type: string, description: Name of the datacenter.}
+        Node: {type: string, description: Name of the node.}
+        ServiceID: {type: string, description: ID of the service instance to remove.}
+        CheckID: {type: string, description: ID of the check to remove.}
     UserEvent:
       type: object
+      description: A user event.
       properties:
         ID: {type: string}
         Name: {type: string}
-        Payload: {type: string, format: byte, nullable: true}
+        Payload: {type: [string, 'null'], description: The Base64-encoded payload., contentEncoding: base64}
         NodeFilter: {type: string}
         ServiceFilter: {type: string}
         TagFilter: {type: string}
         Version: {type: integer}
-        LTime: {type: integer}
+        LTime: {type: integer, description: Lamport time of the event.}
     KvPair:
       type: object
+      description: An entry in the KV store.
       properties:
-        LockIndex: {type: integer, format: uint64}
+        LockIndex: {type: integer, format: uint64, description: Number of times that the key's lock has been acquired.}
         Key: {type: string}
-        Flags: {type: integer, format: uint64}
-        Value: {type: [string, 'null'], contentEncoding: base64}
-        Session: {type: string}
-        CreateIndex: {type: integer, format: uint64}
-        ModifyIndex: {type: integer, format: uint64}
+        Flags:
+          type: integer
+          format: uint64
+          description: An integer that is stored with the value for the application's use.
+        Value:
+          type: [string, 'null']
+          contentEncoding: base64
+          description: The Base64-encoded value, or `null` if it is empty.
+        Session: {type: string, description: ID of the session that holds the lock. Omitted if the key is not locked.}
+        CreateIndex: {type: integer, format: uint64, description: Raft index at which the object was created.}
+        ModifyIndex: {type: integer, format: uint64, description: Raft index of the object's last change.}
     AgentService:
       type: object
+      description: A service instance that is registered with this agent.
       properties:
-        Kind: {type: string}
+        Kind: {type: string, description: Service kind. Empty for a regular service.}
         ID: {type: string}
-        Service: {type: string}
-        Tags: {type: array, items: {type: string}}
-        Meta: {type: object, additionalProperties: {type: string}}
-        Port: {type: integer}
-        SocketPath: {type: string}
+        Service: {type: string, description: Name of the service.}
+        Tags: {type: array, items: {type: string}, description: Tags of the instance.}
+        Meta: {type: object, additionalProperties: {type: string}, description: Key/value metadata.}
+        Port: {type: integer, description: Port of the instance.}
+        SocketPath:
+          type: string
+          description: Path of the instance's Unix socket. Stored and returned, but not used.
         Locality: {$ref: '#/components/schemas/Locality'}
         Address: {type: string}
         TaggedAddresses:
           type: object
-          additionalProperties:
-            $ref: '#/components/schemas/ServiceAddress'
-        Weights:
-          $ref: '#/components/schemas/Weights'
-        EnableTagOverride: {type: boolean}
-        ContentHash: {type: string}
-        Datacenter: {type: string}
+          additionalProperties: {$ref: '#/components/schemas/ServiceAddress'}
+          description: Additional addresses by name, such as `lan` and `wan`.
+        Weights: {$ref: '#/components/schemas/Weights'}
+        EnableTagOverride:
+          type: boolean
+          description: Whether tags that are changed in the catalog take precedence over the agent's tags.
+        ContentHash: {type: string, description: 'Hash of the definition, for blocking queries with `hash`.'}
+        Datacenter: {type: string, description: Name of the datacenter.}
     CheckDefinition:
       type: object
-      description: A duration may also be a number of nanoseconds
+      description: The definition of a check. A duration is a string such as `10s` or a number of nanoseconds.
       required: [Name]
       properties:
-        ID: {type: string}
+        ID: {type: string, description: 'ID of the check, unique on its node. Defaults to `Name`.'}
         Name: {type: string}
-        Notes: {type: string}
-        ServiceID: {type: string}
-        Status:
-          $ref: '#/components/schemas/CheckStatus'
-        Token: {type: string}
-        TTL: {type: string, examples: [10s]}
-        HTTP: {type: string}
-        Method: {type: string}
-        Header: {type: object}
-        Body: {type: string}
-        DisableRedirects: {type: boolean, description: A redirect is the answer}
-        TLSServerName: {type: string, description: The name that the certificate must have}
-        TLSSkipVerify: {type: boolean}
-        TCP: {type: string}
-        TCPUseTLS: {type: boolean}
-        UDP: {type: string}
-        GRPC: {type: string}
-        GRPCUseTLS: {type: boolean}
-        H2PING: {type: string}
-        H2PingUseTLS: {type: boolean, default: true}
-        Args: {type: array, items: {type: string}}
-        Shell: {type: string}
-        DockerContainerID: {type: string}
-        AliasService: {type: string}
-        AliasNode: {type: string}
-        Interval: {type: string, examples: [10s]}
-        Timeout: {type: string, examples: [10s]}
-        SuccessBeforePassing: {type: integer}
-        FailuresBeforeWarning: {type: integer}
-        FailuresBeforeCritical: {type: integer}
-        DeregisterCriticalServiceAfter: {type: string, examples: [10s]}
-        OutputMaxSize: {type: integer}
+        Notes: {type: string, description: Human-readable notes.}
+        ServiceID: {type: string, description: ID of the service instance. Empty for a node check.}
+        Status: {$ref: '#/components/schemas/CheckStatus'}
+        Token: {type: string, description: ACL token that the agent uses to sync the definition to the catalog.}
+        TTL:
+          type: string
+          examples: [10s]
+          description: The check becomes critical if it is not updated within this duration.
+        HTTP: {type: string, description: URL of an HTTP check.}
+        Method: {type: string, description: HTTP method. Defaults to `GET`.}
+        Header: {type: object, description: 'HTTP headers, as a map from name to list of values.'}
+        Body: {type: string, description: HTTP request body.}
+        DisableRedirects:
+          type: boolean
+          description: Whether to treat a redirect as the final response instead of following it.
+        TLSServerName: {type: string, description: Server name to send as SNI and to verify in the certificate.}
+        TLSSkipVerify: {type: boolean, description: Whether to skip certificate verification.}
+        TCP: {type: string, description: 'Address of a TCP check, as `host:port`.'}
+        TCPUseTLS: {type: boolean, description: Whether the TCP check performs a TLS handshake.}
+        UDP: {type: string, description: 'Address of a UDP check, as `host:port`.'}
+        GRPC: {type: string, description: 'Address of a gRPC check, as `host:port[/service]`.'}
+        GRPCUseTLS: {type: boolean, description: Whether the gRPC check uses TLS.}
+        H2PING: {type: string, description: 'Address of an HTTP/2 ping check, as `host:port`.'}
+        H2PingUseTLS: {type: boolean, default: true, description: Whether the HTTP/2 ping check uses TLS.}
+        Args: {type: array, items: {type: string}, description: Command and arguments of a script or Docker check.}
+        Shell: {type: string, description: Accepted for compatibility with Consul. Has no effect.}
+        DockerContainerID: {type: string, description: Container in which a Docker check runs its command.}
+        AliasService: {type: string, description: ID of the service instance whose health an alias check mirrors.}
+        AliasNode:
+          type: string
+          description: Node whose health an alias check mirrors, or the node of `AliasService`.
+        Interval: {type: string, examples: [10s], description: Time between runs.}
+        Timeout: {type: string, examples: [10s], description: Timeout of one run.}
+        SuccessBeforePassing: {type: integer, description: Consecutive successes before the check becomes passing.}
+        FailuresBeforeWarning: {type: integer, description: Consecutive failures before the check becomes warning.}
+        FailuresBeforeCritical: {type: integer, description: Consecutive failures before the check becomes critical.}
+        DeregisterCriticalServiceAfter:
+          type: string
+          examples: [10s]
+          description: |-
+            Deregisters the service after the check has been critical for this long. The minimum is one minute.
+        OutputMaxSize: {type: integer, description: Maximum number of output bytes to store.}
     ServiceCheckDefinition:
       type: object
-      description: A check inside the registration of its service
+      description: The definition of a check inside a service registration.
       properties:
-        CheckID: {type: string}
+        CheckID: {type: string, description: 'ID of the check, unique on its node.'}
         Name: {type: string}
-        Notes: {type: string}
-        ServiceID: {type: string}
-        Status:
-          $ref: '#/components/schemas/CheckStatus'
-        Token: {type: string}
-        TTL: {type: string, examples: [10s]}
-        HTTP: {type: string}
-        Method: {type: string}
-        Header: {type: object}
-        Body: {type: string}
-        DisableRedirects: {type: boolean, description: A redirect is the answer}
-        TLSServerName: {type: string, description: The name that the certificate must have}
-        TLSSkipVerify: {type: boolean}
-        TCP: {type: string}
-        TCPUseTLS: {type: boolean}
-        UDP: {type: string}
-        GRPC: {type: string}
-        GRPCUseTLS: {type: boolean}
-        H2PING: {type: string}
-        H2PingUseTLS: {type: boolean, default: true}
-        Args: {type: array, items: {type: string}}
-        Shell: {type: string}
-        DockerContainerID: {type: string}
-        AliasService: {type: string}
-        AliasNode: {type: string}
-        Interval: {type: string, examples: [10s]}
-        Timeout: {type: string, examples: [10s]}
-        SuccessBeforePassing: {type: integer}
-        FailuresBeforeWarning: {type: integer}
-        FailuresBeforeCritical: {type: integer}
-        DeregisterCriticalServiceAfter: {type: string, examples: [10s]}
-        OutputMaxSize: {type: integer}
+        Notes: {type: string, description: Human-readable notes.}
+        ServiceID: {type: string, description: ID of the service instance. Empty for a node check.}
+        Status: {$ref: '#/components/schemas/CheckStatus'}
+        Token: {type: string, description: ACL token that the agent uses to sync the definition to the catalog.}
+        TTL:
+          type: string
+          examples: [10s]
+          description: The check becomes critical if it is not updated within this duration.
+        HTTP: {type: string, description: URL of an HTTP check.}
+        Method: {type: string, description: HTTP method. Defaults to `GET`.}
+        Header: {type: object, description: 'HTTP headers, as a map from name to list of values.'}
+        Body: {type: string, description: HTTP request body.}
+        DisableRedirects:
+          type: boolean
+          description: Whether to treat a redirect as the final response instead of following it.
+        TLSServerName: {type: string, description: Server name to send as SNI and to verify in the certificate.}
+        TLSSkipVerify: {type: boolean, description: Whether to skip certificate verification.}
+        TCP: {type: string, description: 'Address of a TCP check, as `host:port`.'}
+        TCPUseTLS: {type: boolean, description: Whether the TCP check performs a TLS handshake.}
+        UDP: {type: string, description: 'Address of a UDP check, as `host:port`.'}
+        GRPC: {type: string, description: 'Address of a gRPC check, as `host:port[/service]`.'}
+        GRPCUseTLS: {type: boolean, description: Whether the gRPC check uses TLS.}
+        H2PING: {type: string, description: 'Address of an HTTP/2 ping check, as `host:port`.'}
+        H2PingUseTLS: {type: boolean, default: true, description: Whether the HTTP/2 ping check uses TLS.}
+        Args: {type: array, items: {type: string}, description: Command and arguments of a script or Docker check.}
+        Shell: {type: string, description: Accepted for compatibility with Consul. Has no effect.}
+        DockerContainerID: {type: string, description: Container in which a Docker check runs its command.}
+        AliasService: {type: string, description: ID of the service instance whose health an alias check mirrors.}
+        AliasNode:
+          type: string
+          description: Node whose health an alias check mirrors, or the node of `AliasService`.
+        Interval: {type: string, examples: [10s], description: Time between runs.}
+        Timeout: {type: string, examples: [10s], description: Timeout of one run.}
+        SuccessBeforePassing: {type: integer, description: Consecutive successes before the check becomes passing.}
+        FailuresBeforeWarning: {type: integer, description: Consecutive failures before the check becomes warning.}
+        FailuresBeforeCritical: {type: integer, description: Consecutive failures before the check becomes critical.}
+        DeregisterCriticalServiceAfter:
+          type: string
+          examples: [10s]
+          description: |-
+            Deregisters the service after the check has been critical for this long. The minimum is one minute.
+        OutputMaxSize: {type: integer, description: Maximum number of output bytes to store.}
     ServiceDefinition:
       type: object
+      description: The definition of a service instance.
       required: [Name]
       properties:
-        ID: {type: string}
-        Name: {type: string}
-        Tags: {type: array, items: {type: string}}
-        Address: {type: string}
+        ID: {type: string, description: 'ID of the instance, unique on its node. Defaults to `Name`.'}
+        Name: {type: string, description: Name of the service.}
+        Tags: {type: array, items: {type: string}, description: Tags of the instance.}
+        Address: {type: string, description: 'Address of the instance. If empty, clients use the node''s address.'}
         TaggedAddresses:
           type: object
-          additionalProperties:
-            $ref: '#/components/schemas/ServiceAddress'
-        Meta: {type: [object, 'null'], additionalProperties: {type: string}}
-        Port: {type: integer}
-        SocketPath: {type: string, description: Only kept and given back}
+          additionalProperties: {$ref: '#/components/schemas/ServiceAddress'}
+          description: Additional addresses by name, such as `lan` and `wan`.
+        Meta: {type: [object, 'null'], additionalProperties: {type: string}, description: Key/value metadata.}
+        Port: {type: integer, description: Port of the instance.}
+        SocketPath:
+          type: string
+          description: Path of the instance's Unix socket. Stored and returned, but not used.
         Locality: {$ref: '#/components/schemas/Locality'}
-        Weights:
-          $ref: '#/components/schemas/Weights'
-        EnableTagOverride: {type: boolean}
-        Kind: {type: string}
-        Token: {type: string}
-        Check:
-          $ref: '#/components/schemas/ServiceCheckDefinition'
-        Checks:
-          type: array
-          items:
-            $ref: '#/components/schemas/ServiceCheckDefinition'
+        Weights: {$ref: '#/components/schemas/Weights'}
+        EnableTagOverride:
+          type: boolean
+          description: Whether tags that are changed in the catalog take precedence over the agent's tags.
+        Kind: {type: string, description: Service kind. Empty for a regular service.}
+        Token: {type: string, description: ACL token that the agent uses to sync the definition to the catalog.}
+        Check: {$ref: '#/components/schemas/ServiceCheckDefinition'}
+        Checks: {type: array, items: {$ref: '#/components/schemas/ServiceCheckDefinition'}}
     CheckUpdate:
       type: object
+      description: A new status and output for a TTL check.
       required: [Status]
       properties:
-        Status:
-          $ref: '#/components/schemas/CheckStatus'
-        Output: {type: string}
+        Status: {$ref: '#/components/schemas/CheckStatus'}
+        Output: {type: string, description: Output of the check.}
     ServiceHealth:
       type: object
-      description: Service and Checks are null for an unknown id; the status may also be maintenance
+      description: The health of a local service instance. `Service` and `Checks` are `null` for an unknown ID.
       properties:
-        AggregatedStatus: {type: string}
+        AggregatedStatus: {type: string, description: '`passing`, `warning`, `critical` or `maintenance`.'}
         Service:
-          $ref: '#/components/schemas/AgentService'
-        Checks:
-          type: array
-          items:
-            $ref: '#/components/schemas/HealthCheck'
+          oneOf:
+            - type: 'null'
+            - $ref: '#/components/schemas/AgentService'
+        Checks: {type: [array, 'null'], items: {$ref: '#/components/schemas/HealthCheck'}}
     Member:
       type: object
-      description: Status is 1 alive, 3 left, 4 failed
+      description: A member of the gossip pool.
       properties:
         Name: {type: string}
-        Addr: {type: string}
-        Port: {type: integer}
-        Tags: {type: object, additionalProperties: {type: string}}
-        Status: {type: integer}
+        Addr: {type: string, description: Gossip address.}
+        Port: {type: integer, description: Gossip port.}
+        Tags:
+          type: object
+          additionalProperties: {type: string}
+          description: Metadata that the member advertises, such as `role` and `dc`.
+        Status: {type: integer, description: '1 for alive, 3 for left and 4 for failed.'}
         ProtocolMin: {type: integer}
         ProtocolMax: {type: integer}
         ProtocolCur: {type: integer}
@@ -4159,27 +4302,30 @@ components:
         DelegateCur: {type: integer}
     Self:
       type: object
+      description: The configuration and statistics of an agent.
       properties:
-        Config:
-          $ref: '#/components/schemas/SelfConfig'
-        DebugConfig: {type: object}
-        Coord: {type: 'null'}
-        Member:
-          $ref: '#/components/schemas/Member'
+        Config: {$ref: '#/components/schemas/SelfConfig'}
+        DebugConfig:
+          type: object
+          description: Runtime configuration for debugging. Its fields can change between versions.
+        Coord: {type: 'null', description: 'Always `null`, because network coordinates are not measured.'}
+        Member: {$ref: '#/components/schemas/Member'}
         Stats: {type: object}
-        Meta: {type: [object, 'null'], additionalProperties: {type: string}}
+        Meta: {type: [object, 'null'], additionalProperties: {type: string}, description: Key/value metadata.}
     SelfConfig:
       type: object
+      description: The identity and role of an agent.
       properties:
-        Datacenter: {type: string}
+        Datacenter: {type: string, description: Name of the datacenter.}
         PrimaryDatacenter: {type: string}
         NodeName: {type: string}
         NodeID: {type: string}
         Revision: {type: string}
         Server: {type: boolean}
-        Version: {type: string}
+        Version: {type: string, description: The Consul version whose API the agent implements.}
     Version:
       type: object
+      description: Version and build information.
       properties:
         SHA: {type: string}
         BuildDate: {type: string}
@@ -4187,23 +4333,16 @@ components:
         FIPS: {type: string}
     Metrics:
       type: object
+      description: Current gauges, and the counters and samples of the last complete 10-second interval.
       properties:
         Timestamp: {type: string}
-        Gauges:
-          type: array
-          items:
-            $ref: '#/components/schemas/Gauge'
+        Gauges: {type: array, items: {$ref: '#/components/schemas/Gauge'}}
         Points: {type: array}
-        Counters:
-          type: array
-          items:
-            $ref: '#/components/schemas/MetricInterval'
-        Samples:
-          type: array
-          items:
-            $ref: '#/components/schemas/MetricInterval'
+        Counters: {type: array, items: {$ref: '#/components/schemas/MetricInterval'}}
+        Samples: {type: array, items: {$ref: '#/components/schemas/MetricInterval'}}
     MetricInterval:
       type: object
+      description: A counter or sample, aggregated over one interval.
       properties:
         Name: {type: string}
         Count: {type: integer}
@@ -4213,39 +4352,43 @@ components:
         Max: {type: number}
         Mean: {type: number}
         Stddev: {type: number}
-        Labels: {type: object, additionalProperties: {type: string}}
+        Labels: {type: object, additionalProperties: {type: string}, description: Labels of the metric.}
     Gauge:
       type: object
+      description: The current value of a gauge.
       properties:
         Name: {type: string}
         Value: {type: number}
-        Labels: {type: object, additionalProperties: {type: string}}
+        Labels: {type: object, additionalProperties: {type: string}, description: Labels of the metric.}
     Host:
       type: object
+      description: Information about the agent's host.
       properties:
         Memory: {type: object}
         CPU: {}
         Host: {type: object}
         Disk: {type: object}
-        CollectionTime: {type: integer}
+        CollectionTime: {type: integer, description: 'Time of the measurement, in nanoseconds since the Unix epoch.'}
         Errors: {}
     KeyringPool:
       type: object
+      description: The encryption keys of a gossip pool.
       properties:
         WAN: {type: boolean}
-        Datacenter: {type: string}
+        Datacenter: {type: string, description: Name of the datacenter.}
         Segment: {type: string}
         Keys:
           type: object
-          description: By key, on how many members it is installed
           additionalProperties: {type: integer}
+          description: Number of members that have each key installed.
         PrimaryKeys:
           type: object
-          description: By key, on how many members it is the primary one
           additionalProperties: {type: integer}
-        NumNodes: {type: integer}
+          description: Number of members that use each key as their primary key.
+        NumNodes: {type: integer, description: Number of members in the pool.}
     AutopilotConfiguration:
       type: object
+      description: The Autopilot settings. The fields correspond to the `autopilot` keys of the agent configuration.
       properties:
         CleanupDeadServers: {type: boolean}
         LastContactThreshold: {type: string}
@@ -4255,13 +4398,14 @@ components:
         RedundancyZoneTag: {type: string}
         DisableUpgradeMigration: {type: boolean}
         UpgradeVersionTag: {type: string}
-        CreateIndex: {type: integer, format: uint64}
-        ModifyIndex: {type: integer, format: uint64}
+        CreateIndex: {type: integer, format: uint64, description: Raft index at which the object was created.}
+        ModifyIndex: {type: integer, format: uint64, description: Raft index of the object's last change.}
     AutopilotHealth:
       type: object
+      description: The health of the servers.
       properties:
-        Healthy: {type: boolean}
-        FailureTolerance: {type: integer}
+        Healthy: {type: boolean, description: Whether all servers are healthy.}
+        FailureTolerance: {type: integer, description: Number of voters that can fail without a loss of quorum.}
         Servers:
           type: array
           items:
@@ -4273,17 +4417,18 @@ components:
               SerfStatus: {type: string}
               Version: {type: string}
               Leader: {type: boolean}
-              LastContact: {type: string}
-              LastTerm: {type: integer}
-              LastIndex: {type: integer}
-              Healthy: {type: boolean}
-              Voter: {type: boolean}
-              StableSince: {type: string, format: date-time}
+              LastContact: {type: string, description: Time since the server's last contact with the leader.}
+              LastTerm: {type: integer, description: Raft term of the server's last log entry.}
+              LastIndex: {type: integer, description: Index of the server's last log entry.}
+              Healthy: {type: boolean, description: Whether the server is healthy.}
+              Voter: {type: boolean, description: Whether the server is a voter.}
+              StableSince: {type: string, format: date-time, description: Time at which `Healthy` last changed.}
     AutopilotState:
       type: object
+      description: The state of the servers, by node ID.
       properties:
-        Healthy: {type: boolean}
-        FailureTolerance: {type: integer}
+        Healthy: {type: boolean, description: Whether all servers are healthy.}
+        FailureTolerance: {type: integer, description: Number of voters that can fail without a loss of quorum.}
         OptimisticFailureTolerance: {type: integer}
         Servers:
           type: object
@@ -4295,35 +4440,30 @@ components:
               Address: {type: string}
               NodeStatus: {type: string}
               Version: {type: string}
-              LastContact: {type: string}
-              LastTerm: {type: integer}
-              LastIndex: {type: integer}
-              Healthy: {type: boolean}
-              StableSince: {type: string, format: date-time}
+              LastContact: {type: string, description: Time since the server's last contact with the leader.}
+              LastTerm: {type: integer, description: Raft term of the server's last log entry.}
+              LastIndex: {type: integer, description: Index of the server's last log entry.}
+              Healthy: {type: boolean, description: Whether the server is healthy.}
+              StableSince: {type: string, format: date-time, description: Time at which `Healthy` last changed.}
               ReadReplica: {type: boolean}
               Status: {type: string, enum: [leader, voter, non-voter]}
-              Meta:
-                type: object
-                additionalProperties: {type: string}
+              Meta: {type: object, additionalProperties: {type: string}, description: Key/value metadata.}
               NodeType: {type: string}
-        Leader: {type: string}
-        Voters:
-          type: array
-          items: {type: string}
+        Leader: {type: string, description: Node ID of the leader.}
+        Voters: {type: array, items: {type: string}, description: Node IDs of the voters.}
     RaftConfiguration:
       type: object
+      description: The servers in the Raft configuration.
       properties:
-        Servers:
-          type: array
-          items:
-            $ref: '#/components/schemas/RaftServer'
+        Servers: {type: array, items: {$ref: '#/components/schemas/RaftServer'}}
         Index: {type: integer, format: uint64}
     RaftServer:
       type: object
+      description: A server in the Raft configuration.
       properties:
-        ID: {type: string}
-        Node: {type: string}
-        Address: {type: string}
+        ID: {type: string, description: Node ID of the server.}
+        Node: {type: string, description: Node name of the server.}
+        Address: {type: string, description: RPC address of the server.}
         Leader: {type: boolean}
         ProtocolVersion: {type: string}
-        Voter: {type: boolean}
+        Voter: {type: boolean, description: Whether the server is a voter.}

@@ -1,33 +1,35 @@
-# Settings of the registry agent, read before the files in /etc/consul.d: services and checks stand there, one file each
-# (*.hcl or *.json), and a setting there wins over the one here. All keys: docs/config.md
-#   systemctl reload registry    reads services, checks and watches again
-#   systemctl restart registry   reads everything again
+# Configuration of the registry agent. All keys are described in docs/reference/agent-configuration.md.
+#
+# The agent reads this file first and then the *.hcl and *.json files in /etc/consul.d, whose settings take precedence.
+# Put service and check definitions there, one file per service.
+#   systemctl reload registry    applies changes to services, checks and watches
+#   systemctl restart registry   applies all other changes
 
-# What the node must not lose: back it up, never share it between nodes.
+# The agent's persistent state. Keep it on a local disk, and never share it between nodes.
 data_dir = "/var/lib/registry"
 
-# As it stands this is a registry of one server that only this machine can reach.
+# These settings run a single server that is reachable only from this host.
 server           = true
 bootstrap_expect = 1
 bind_addr        = "127.0.0.1"
 
-# One of three servers; the same on each, but for its own address:
+# For a cluster of three servers, use these settings on each server, with its own bind_addr:
 #   bootstrap_expect = 3
 #   bind_addr        = "10.0.0.1"
 #   retry_join       = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
-# All other machines: server = false, and no bootstrap_expect.
+# On all other hosts, also set server = false and remove bootstrap_expect.
 
-# Addresses of the HTTP API and of DNS; 0.0.0.0 answers the network too.
+# The address of the HTTP API and DNS. Use 0.0.0.0 to accept requests from other hosts.
 # client_addr = "127.0.0.1"
 
-# The web page, http://127.0.0.1:8500/ui/
+# Serves the web UI at http://127.0.0.1:8500/ui/.
 ui_config { enabled = true }
 
-# Encrypts what the nodes tell each other; the same key on all, made by `registry keygen`.
+# Encrypts traffic between agents. Generate a key with `registry keygen` and use the same key on all nodes.
 # encrypt = ""
 
-# Requests need tokens; "warn" only lists what "deny" would refuse: docs/access.md
+# Enables ACLs. "warn" allows the requests that "deny" would deny, and records them. See docs/guides/enable-acls.md.
 # acl { enabled = true  default_policy = "warn" }
 
-# Allows checks with `args` that are registered over HTTP, and not only those of files.
+# Allows script checks that are registered through the HTTP API. Script checks in configuration files are allowed by default.
 # enable_script_checks = false
