@@ -88,7 +88,7 @@ final class Judge {
     /**
      * An unavailable voter.
      *
-     * @param since when it became unavailable, or {@link Instant#EPOCH} if unknown
+     * @param since when it became unavailable; {@link Instant#EPOCH} or earlier if unknown
      */
     record Absent(Absence reason, Instant since) {}
 
