@@ -34,7 +34,7 @@ SEED := $(if $(SEED),$(SEED),$(shell date +%s))
 SOAK = -Dregistry.excludedGroups= -Dgroups=soak -Dregistry.seed=$(SEED) -Dregistry.minutes=$(or $(MINUTES),20)
 # Each fuzz target runs for a quarter of MINUTES.
 FUZZ = dev/fuzz.sh $$((15 * $(or $(MINUTES),20))) $(SEED)
-MODULES := api-spec registry-server consul-data registry-agent registry-cli haproxy-renderer
+MODULES := api-spec registry-common registry-rpc registry-server consul-data registry-agent registry-cli registry-haproxy
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/dist.sh dev/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
@@ -125,4 +125,4 @@ packages-test: ## install them on machines of their own, as docs/install.md says
 	@dev/packages-test.sh
 
 clean: ## remove everything that was built
-	@rm -rf target $(addsuffix /target,$(MODULES) it-tests test-kit interop interop/java)
+	@rm -rf target $(addsuffix /target,$(MODULES) it-tests test-kit it-tests/interop it-tests/interop/java)

@@ -18,11 +18,13 @@
 
   <modules>
     <module>api-spec</module>
+    <module>registry-common</module>
+    <module>registry-rpc</module>
     <module>registry-server</module>
     <module>consul-data</module>
     <module>registry-agent</module>
     <module>registry-cli</module>
-    <module>haproxy-renderer</module>
+    <module>registry-haproxy</module>
     <module>it-tests</module>
     <module>test-kit</module>
   </modules>
@@ -108,6 +110,16 @@
       <dependency>
         <groupId>registry</groupId>
         <artifactId>api-spec</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>registry</groupId>
+        <artifactId>registry-common</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>registry</groupId>
+        <artifactId>registry-rpc</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -9,17 +9,12 @@
   </parent>
 
   <artifactId>api-spec</artifactId>
-  <description>The contract: the OpenAPI text, its records, and a thin client</description>
+  <description>The HTTP API contract: the OpenAPI document, its records and their JSON mapping</description>
 
   <dependencies>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>org.awaitility</groupId>
-      <artifactId>awaitility</artifactId>
-      <scope>test</scope>
     </dependency>
   </dependencies>
 

@@ -8,11 +8,11 @@ new=$dist.new
 rm -rf "$new"
 mkdir -p "$new/lib/native"
 
-cp -R registry-agent/src/main/dist/. registry-cli/src/main/dist/. haproxy-renderer/src/main/dist/. "$new"
+cp -R registry-agent/src/main/dist/. registry-cli/src/main/dist/. registry-haproxy/src/main/dist/. "$new"
 cp registry-agent/target/classes/registry/agent/version.txt "$new/lib"
-cp haproxy-renderer/src/main/resources/registry-haproxy.schema.json "$new/etc"
+cp registry-haproxy/src/main/resources/registry-haproxy.schema.json "$new/etc"
 cp -R LICENSE README.md CHANGELOG.md docs "$new"
-for module in registry-cli haproxy-renderer; do
+for module in registry-cli registry-haproxy; do
     cp -p "$module/target/$module.jar" "$module"/target/lib/*.jar "$new/lib"
     # Maven makes no list while it is offline.
     if [ -f "$module/target/$module.cdx.json" ]; then

@@ -17,7 +17,7 @@ fi
 
 rm -rf "$to"
 mkdir -p "$to/source" "$to/lib"
-modules=$(git ls-tree --name-only "$version" api-spec registry-server consul-data registry-agent registry-cli)
+modules=$(git ls-tree --name-only "$version" api-spec registry-common registry-rpc registry-server consul-data registry-agent registry-cli)
 git archive "$version" $modules | tar -x -C "$to/source"
 for part in "$to"/source/*/src/main/dist; do
     cp -R "$part/." "$to"
@@ -27,7 +27,7 @@ sed -i "s/\${project.version}\${commit}/${version#v}/" "$text"
 cp "$text" "$to/lib"
 for file in target/registry/lib/*; do
     case $file in
-        */api-spec-*.jar | */registry-server-*.jar | */consul-data-*.jar | */registry-agent-*.jar | */registry-cli.jar | *.aot* | *.mine) ;;
+        */api-spec-*.jar | */registry-common-*.jar | */registry-rpc-*.jar | */registry-server-*.jar | */consul-data-*.jar | */registry-agent-*.jar | */registry-cli.jar | *.aot* | *.mine) ;;
         *) [ -e "$to/lib/${file##*/}" ] || ln -s "$PWD/$file" "$to/lib" ;;
     esac
 done

@@ -3,12 +3,12 @@
 #   dev/interop.sh [client...]        all by default; prints one line per client, fails when one has failed
 #   INTEROP_OVER=https | unix         through HAProxy to an agent that only listens with TLS and client certificates, or on a UNIX socket
 #   INTEROP_OVER=acl                  to an agent that refuses by default, each with a token that has the rights it needs (docs/access.md)
-# Fetches what it needs into interop/target with apt-get download, npm and Maven; installs nothing.
+# Fetches what it needs into it-tests/interop/target with apt-get download, npm and Maven; installs nothing.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 HERE=$PWD
-WORK=$HERE/interop/target
-CLIENTS=$HERE/interop/clients
+WORK=$HERE/it-tests/interop/target
+CLIENTS=$HERE/it-tests/interop/clients
 . "$CLIENTS/common.sh"
 mkdir -p "$WORK"
 RUN=$(mktemp -d "$WORK/run.XXXXXX")
@@ -156,21 +156,21 @@ newer() {
     fi
 }
 
-# The programs in interop/$1, with the clients that they use.
+# The programs in it-tests/interop/$1, with the clients that they use.
 java_classes() {
     local classpath=$WORK/$1/classpath
-    if [ -n "$(newer "$classpath" "interop/$1")" ]; then
-        (cd "interop/$1" && JAVA_HOME=$(sh ../../dev/find-jdk.sh) mvn -q -B compile \
+    if [ -n "$(newer "$classpath" "it-tests/interop/$1")" ]; then
+        (cd "it-tests/interop/$1" && JAVA_HOME=$(sh ../../../dev/find-jdk.sh) mvn -q -B compile \
             dependency:build-classpath -Dmdep.outputFile="$classpath") >>"$RUN/fetch.log" 2>&1 || return 1
     fi
-    echo "interop/$1/target/classes:$(cat "$classpath")"
+    echo "it-tests/interop/$1/target/classes:$(cat "$classpath")"
 }
 
 # The application of Spring Cloud Consul in one of its versions, with the Spring Boot that goes with it.
 spring_classes() {
     local target=$WORK/spring-$1
-    if [ -n "$(newer "$target/classpath" interop/spring)" ]; then
-        (cd interop/spring && JAVA_HOME=$(sh ../../dev/find-jdk.sh) mvn -q -B -Dinterop.target="$target" \
+    if [ -n "$(newer "$target/classpath" it-tests/interop/spring)" ]; then
+        (cd it-tests/interop/spring && JAVA_HOME=$(sh ../../../dev/find-jdk.sh) mvn -q -B -Dinterop.target="$target" \
             -Dspring-cloud-consul.version="$1" -Dspring-boot.version="$2" compile \
             dependency:build-classpath -Dmdep.outputFile="$target/classpath") >>"$RUN/fetch.log" 2>&1 || return 1
     fi

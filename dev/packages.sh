@@ -79,15 +79,15 @@ mkdir -p "$haproxy/usr/bin" "$haproxy/$units" "$haproxy/$completions" "$haproxy/
 cp "$home/etc/registry-haproxy.yaml" "$haproxy/etc"
 cp -p "$home/bin/registry-haproxy" "$haproxy/$lib-haproxy/bin"
 launcher_files "$haproxy/$lib-haproxy/lib"
-libraries haproxy-renderer "$haproxy/$lib-haproxy/lib"
-for jar in $(jars_of haproxy-renderer.jar); do
+libraries registry-haproxy "$haproxy/$lib-haproxy/lib"
+for jar in $(jars_of registry-haproxy.jar); do
     cp -p "$home/lib/$jar" "$haproxy/$lib-haproxy/lib"
 done
 ln -s ../registry/runtime "$haproxy/$lib-haproxy/runtime"
 ln -s ../lib/registry-haproxy/bin/registry-haproxy "$haproxy/usr/bin/registry-haproxy"
 unit registry-haproxy registry-haproxy >"$haproxy/$units/registry-haproxy.service"
-page haproxy-renderer.jar completion registry.haproxy.ManualPages >"$haproxy/$completions/registry-haproxy"
-page haproxy-renderer.jar man registry.haproxy.ManualPages | gzip -9n >"$haproxy/usr/share/man/man1/registry-haproxy.1.gz"
+page registry-haproxy.jar completion registry.haproxy.ManualPages >"$haproxy/$completions/registry-haproxy"
+page registry-haproxy.jar man registry.haproxy.ManualPages | gzip -9n >"$haproxy/usr/share/man/man1/registry-haproxy.1.gz"
 
 mkdir -p "$consul/usr/bin" "$consul/$units" "$consul/$completions" "$consul/usr/share/man/man1"
 ln -s registry "$consul/usr/bin/consul"

@@ -35,7 +35,7 @@ jq -s --arg version "$version" --arg java "$java" '
             cpe: "cpe:2.3:a:oracle:openjdk:\($java):*:*:*:*:*:*:*"
         }] | unique_by(."bom-ref")),
         dependencies: ([.[].dependencies[]] | unique_by(.ref))
-    }' "$home/lib/registry-cli.cdx.json" "$home/lib/haproxy-renderer.cdx.json" >"$out/registry-$version.cdx.json"
+    }' "$home/lib/registry-cli.cdx.json" "$home/lib/registry-haproxy.cdx.json" >"$out/registry-$version.cdx.json"
 
 (cd "$out" && sha256sum -- * >SHA256SUMS)
 ls -l "$out"

@@ -17,6 +17,10 @@
       <artifactId>api-spec</artifactId>
     </dependency>
     <dependency>
+      <groupId>registry</groupId>
+      <artifactId>registry-common</artifactId>
+    </dependency>
+    <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
     </dependency>
@@ -47,11 +51,12 @@
                 <bannedDependencies>
                   <message>it-tests knows only the public API</message>
                   <excludes>
+                    <exclude>registry:registry-rpc</exclude>
                     <exclude>registry:registry-server</exclude>
                     <exclude>registry:consul-data</exclude>
                     <exclude>registry:registry-agent</exclude>
                     <exclude>registry:registry-cli</exclude>
-                    <exclude>registry:haproxy-renderer</exclude>
+                    <exclude>registry:registry-haproxy</exclude>
                   </excludes>
                 </bannedDependencies>
               </rules>

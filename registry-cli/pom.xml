@@ -18,6 +18,14 @@
     </dependency>
     <dependency>
       <groupId>registry</groupId>
+      <artifactId>registry-common</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>registry</groupId>
+      <artifactId>registry-rpc</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>registry</groupId>
       <artifactId>registry-server</artifactId>
     </dependency>
     <dependency>

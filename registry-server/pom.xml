@@ -21,6 +21,14 @@
       <artifactId>api-spec</artifactId>
     </dependency>
     <dependency>
+      <groupId>registry</groupId>
+      <artifactId>registry-common</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>registry</groupId>
+      <artifactId>registry-rpc</artifactId>
+    </dependency>
+    <dependency>
       <groupId>com.alipay.sofa</groupId>
       <artifactId>jraft-core</artifactId>
     </dependency>

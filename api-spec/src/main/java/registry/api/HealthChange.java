@@ -1,7 +1,7 @@
 package registry.api;
 
 import java.time.Instant;
-import registry.api.os.Strings;
+import registry.api.json.Strings;
 
 /**
  * A change in the health of the cluster: of a check, or of a service instance that was registered

@@ -16,7 +16,7 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
-import registry.api.os.DurableFiles;
+import registry.common.os.DurableFiles;
 
 /**
  * What was registered over the API of a Consul agent and lies in its data directory: a file of JSON

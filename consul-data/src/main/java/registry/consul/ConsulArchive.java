@@ -17,7 +17,7 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.ZipException;
-import registry.api.os.Sha256;
+import registry.common.util.Sha256;
 
 /**
  * An archive of Consul's {@code snapshot save}: a gzipped tar of {@code meta.json}, {@code

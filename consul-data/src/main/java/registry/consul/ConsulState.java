@@ -18,14 +18,14 @@ import registry.server.catalog.CatalogTable;
 import registry.server.catalog.IndexKeys;
 import registry.server.fsm.Fsm;
 import registry.server.kv.KvTable;
-import registry.server.query.QueryTable;
+import registry.server.preparedquery.QueryTable;
 import registry.server.session.SessionTable;
 import registry.server.snapshot.ArchiveInfo;
 import registry.server.snapshot.SnapshotArchive;
 import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
-import registry.server.token.AclTables;
+import registry.server.acl.AclTables;
 
 /**
  * The state of a Consul, out of an archive of its {@code snapshot save} or out of the data

@@ -29,18 +29,18 @@ import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.PreparedQuery;
 import registry.api.Session;
-import registry.api.compat.GoNames;
+import registry.api.json.GoNames;
 import registry.api.json.Json;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.Instance;
 import registry.server.kv.KvTable;
 import registry.server.kv.Tombstone;
-import registry.server.query.QueryTable;
+import registry.server.preparedquery.QueryTable;
 import registry.server.session.LiveSession;
 import registry.server.session.SessionTable;
 import registry.server.state.State;
-import registry.server.token.AclObjects;
-import registry.server.token.AclTables;
+import registry.server.acl.AclObjects;
+import registry.server.acl.AclTables;
 
 /**
  * The rows of a state as a snapshot of Consul 1.9.8 has them: maps, lists, texts, bytes, numbers

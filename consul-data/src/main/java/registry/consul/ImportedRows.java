@@ -19,7 +19,7 @@ import registry.server.catalog.IndexKeys;
 import registry.server.catalog.Instance;
 import registry.server.kv.KvTable;
 import registry.server.kv.Tombstone;
-import registry.server.query.QueryTable;
+import registry.server.preparedquery.QueryTable;
 import registry.server.session.LiveSession;
 import registry.server.session.SessionTable;
 import registry.server.state.Keys;

@@ -19,12 +19,12 @@ import registry.api.AclPolicy;
 import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.api.ApiException;
-import registry.api.os.Bytes;
-import registry.server.acl.Rule;
+import registry.common.util.Bytes;
+import registry.server.acl.policy.Rule;
 import registry.server.state.Op;
-import registry.server.token.AclOp;
-import registry.server.token.AclTables;
-import registry.server.token.StoredToken;
+import registry.server.acl.AclOp;
+import registry.server.acl.AclTables;
+import registry.server.acl.StoredToken;
 
 /** Makes what Consul's snapshots and log say of tokens, policies and roles into operations. */
 final class ImportedTokens {

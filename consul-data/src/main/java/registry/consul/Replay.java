@@ -23,7 +23,7 @@ import registry.server.catalog.CatalogOp;
 import registry.server.fsm.Fsm;
 import registry.server.kv.KvOp;
 import registry.server.kv.KvTable;
-import registry.server.query.QueryOp;
+import registry.server.preparedquery.QueryOp;
 import registry.server.session.SessionOp;
 import registry.server.state.Op;
 import registry.server.state.State;

@@ -25,9 +25,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.json.Json;
 import registry.server.TestServer;
-import registry.server.acl.DefaultPolicy;
+import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
-import registry.server.rpc.CurrentToken;
+import registry.rpc.CurrentToken;
 
 /** What a real Consul has left behind is read, and answers here are those that it gave. */
 class ConsulStateTest {

@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionTimeoutException;
 import org.jspecify.annotations.Nullable;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 
 /**
  * One agent of the packaged launcher, with ports and a data directory of its own; its process may

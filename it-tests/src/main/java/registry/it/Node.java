@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 
 /** One agent of a {@link Cluster}, and what may happen to it. */
 public final class Node {

@@ -21,9 +21,9 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import registry.api.json.Json;
-import registry.api.os.Bytes;
-import registry.api.tls.TlsFile;
-import registry.api.tls.TlsFiles;
+import registry.common.util.Bytes;
+import registry.common.tls.TlsFile;
+import registry.common.tls.TlsFiles;
 
 /**
  * Runs each recipe and migration step of {@code docs/tls.md} on a real server. Peers without the

@@ -22,7 +22,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 
 /**
  * {@code registry test-cluster} tells where its agents are, starts killed ones again, removes what

@@ -14,7 +14,7 @@ import java.util.Map;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
-import registry.api.os.Bytes;
+import registry.common.util.Bytes;
 
 /** Sends forged gossip records to real agents. Gossip alone must not redirect or stop requests. */
 final class ForgedGossipIT {

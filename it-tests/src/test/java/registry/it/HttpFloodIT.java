@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 
 /**
  * Floods a server or a client agent from one anonymous address, and verifies that another address

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 
 /** An agent that is reached over HTTPS and a UNIX socket only, set up as docs/tls.md says. */
 final class HttpsIT {

@@ -39,7 +39,7 @@ class LauncherIT {
     void allLibrariesAreListed() throws Exception {
         String lists =
                 Files.readString(HOME.resolve("lib/registry-cli.cdx.json"))
-                        + Files.readString(HOME.resolve("lib/haproxy-renderer.cdx.json"));
+                        + Files.readString(HOME.resolve("lib/registry-haproxy.cdx.json"));
         assertThat(lists).contains("\"bomFormat\" : \"CycloneDX\"");
         try (Stream<Path> files = Files.list(HOME.resolve("lib"))) {
             assertThat(

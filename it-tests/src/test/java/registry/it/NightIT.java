@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 
 /**
  * One fault after the other in a cluster of five. Each time the sentence on top of an open web page

@@ -24,7 +24,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 
 /** Clients that want more memory than an agent has do not end it, and do not hold others up. */
 final class OverloadIT {

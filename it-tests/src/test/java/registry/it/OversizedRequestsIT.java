@@ -14,7 +14,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 
 /**
  * Anonymous requests with ever new long names must not accumulate in an agent or a server. Each

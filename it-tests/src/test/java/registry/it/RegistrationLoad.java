@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import org.awaitility.Awaitility;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 
 /**
  * Writes as fast as the agent answers, from several threads, and remembers what was acknowledged:

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 import registry.api.json.Json;
 
 /**

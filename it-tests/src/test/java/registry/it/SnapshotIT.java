@@ -21,9 +21,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.api.client.RegistryClient;
-import registry.api.client.RegistryClient.Answer;
-import registry.api.os.DurableFiles;
+import registry.common.client.RegistryClient;
+import registry.common.client.RegistryClient.Answer;
+import registry.common.os.DurableFiles;
 
 /** A saved state comes back, in the same cluster and in another, or nothing has happened. */
 final class SnapshotIT {

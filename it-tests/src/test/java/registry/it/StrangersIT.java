@@ -31,7 +31,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.IntFunction;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import registry.api.os.Bytes;
+import registry.common.util.Bytes;
 
 /**
  * Clients without rights do all that they can, for minutes. Meanwhile one with a token has 99 of

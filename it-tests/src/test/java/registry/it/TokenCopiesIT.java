@@ -11,8 +11,8 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.api.client.RegistryClient;
-import registry.api.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient;
+import registry.common.client.RegistryClient.Answer;
 
 /** A datacenter whose tokens are copies of another one's, while that one works, dies and is new. */
 final class TokenCopiesIT {

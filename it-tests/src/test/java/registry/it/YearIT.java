@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 import registry.api.json.Json;
 
 /**

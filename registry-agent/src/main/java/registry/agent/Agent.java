@@ -45,14 +45,14 @@ import registry.agent.watch.WatchRunner;
 import registry.api.ApiException;
 import registry.api.Member;
 import registry.api.Node;
-import registry.api.os.DurableFiles;
-import registry.api.os.NonBlockingOutput;
-import registry.api.systemd.Notifier;
+import registry.common.os.DurableFiles;
+import registry.common.os.NonBlockingOutput;
+import registry.common.systemd.Notifier;
 import registry.server.Server;
 import registry.server.leader.Members;
-import registry.server.rpc.ServerClient;
+import registry.rpc.ServerClient;
 import registry.server.snapshot.SnapshotEndpoint;
-import registry.server.transport.TransportTls;
+import registry.rpc.transport.TransportTls;
 
 /**
  * The agent of one node. The constructor opens its parts in the order in which they need each

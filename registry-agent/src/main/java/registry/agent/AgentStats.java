@@ -11,7 +11,7 @@ import registry.agent.gossip.Membership;
 import registry.agent.local.LocalState;
 import registry.api.Member;
 import registry.api.compat.ConsulVersion;
-import registry.api.os.HeapUse;
+import registry.common.os.HeapUse;
 import registry.server.Server;
 import registry.server.leader.Members;
 

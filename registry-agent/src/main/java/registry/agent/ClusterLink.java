@@ -23,21 +23,21 @@ import registry.agent.token.AnnouncedMembers;
 import registry.agent.token.TokenUse;
 import registry.api.ApiException;
 import registry.api.Member;
-import registry.api.net.IpText;
-import registry.api.os.NonBlockingOutput;
+import registry.common.net.IpText;
+import registry.common.os.NonBlockingOutput;
 import registry.server.Server;
-import registry.server.cluster.ClusterConsensus;
+import registry.server.autopilot.ClusterConsensus;
 import registry.server.config.ServerConfig;
 import registry.server.leader.Members;
-import registry.server.query.QueryFailover;
+import registry.server.preparedquery.QueryFailover;
 import registry.server.raft.RaftDisk;
-import registry.server.rpc.Datacenters;
-import registry.server.rpc.Router;
-import registry.server.rpc.ServerClient;
+import registry.rpc.Datacenters;
+import registry.rpc.Router;
+import registry.rpc.ServerClient;
 import registry.server.rpc.ServerRpc;
-import registry.server.token.Primary;
-import registry.server.transport.Transport;
-import registry.server.transport.TransportTls;
+import registry.server.acl.Primary;
+import registry.rpc.transport.Transport;
+import registry.rpc.transport.TransportTls;
 
 /**
  * How this agent belongs to its cluster: by gossip, and by a server of its own or calls to the

@@ -15,7 +15,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.api.os.DiskIo;
+import registry.common.os.DiskIo;
 
 /**
  * Looks each minute for what an operator has to mend: a full disk, a Consul that takes this agent's

@@ -4,20 +4,20 @@ import java.io.IOException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
-import registry.agent.data.DataDir;
-import registry.agent.data.Recovery;
-import registry.agent.data.TakeOver;
+import registry.agent.datadir.DataDir;
+import registry.agent.datadir.Recovery;
+import registry.agent.datadir.TakeOver;
 import registry.agent.gossip.GossipConfig;
 import registry.agent.gossip.JGroupsMembership;
 import registry.agent.local.LocalStore;
 import registry.agent.process.ServiceStatus;
 import registry.agent.token.AgentTokens;
 import registry.api.Node;
-import registry.server.encryption.Keyring;
+import registry.rpc.encryption.Keyring;
 import registry.server.raft.RaftDisk;
 import registry.server.storage.DamagedDatabaseException;
 import registry.server.storage.NodeStore;
-import registry.server.transport.TransportTls;
+import registry.rpc.transport.TransportTls;
 
 /** What this node keeps in its data directory: its ID, tokens, keys, services and log. */
 final class NodeData {

@@ -8,10 +8,10 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.AgentConfig.Https;
-import registry.api.client.RegistryClient;
-import registry.api.net.IpText;
-import registry.api.tls.ClientTls;
-import registry.api.tls.TlsFiles;
+import registry.common.client.RegistryClient;
+import registry.common.net.IpText;
+import registry.common.tls.ClientTls;
+import registry.common.tls.TlsFiles;
 
 /** Where an agent reaches its own HTTP API, for its watches and as a sign of life. */
 record OwnApi(URI address, ClientTls tls) {

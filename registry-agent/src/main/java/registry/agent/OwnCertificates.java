@@ -14,7 +14,7 @@ import registry.agent.http.HttpApi;
 import registry.agent.metrics.Metrics;
 import registry.agent.token.AnnouncedMembers;
 import registry.server.leader.Members;
-import registry.server.transport.TransportTls;
+import registry.rpc.transport.TransportTls;
 
 /**
  * The certificates that the ports of this agent use. When the first of them ends is a metric, and

@@ -15,8 +15,8 @@ import registry.agent.local.LocalState;
 import registry.agent.log.AgentLog;
 import registry.agent.watch.WatchRunner;
 import registry.api.ApiException;
-import registry.api.os.DiskIo;
-import registry.server.transport.TransportTls;
+import registry.common.os.DiskIo;
+import registry.rpc.transport.TransportTls;
 
 /**
  * Reads the configuration again, and lets the parts apply what can change while they run.

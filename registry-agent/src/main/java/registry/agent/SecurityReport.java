@@ -4,11 +4,11 @@ import java.net.InetAddress;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
-import registry.server.acl.DefaultPolicy;
-import registry.server.encryption.Admission;
-import registry.server.encryption.Admission.Port;
-import registry.server.encryption.Admission.Role;
-import registry.server.encryption.Keyring;
+import registry.server.acl.policy.DefaultPolicy;
+import registry.rpc.encryption.Admission;
+import registry.rpc.encryption.Admission.Port;
+import registry.rpc.encryption.Admission.Role;
+import registry.rpc.encryption.Keyring;
 
 /** Logs at startup how the RPC and gossip ports are protected, and warns about weak settings. */
 final class SecurityReport {

@@ -1,6 +1,6 @@
 package registry.agent;
 
-import registry.api.os.TextFiles;
+import registry.common.os.TextFiles;
 
 /** The version of this program. */
 public final class Version {

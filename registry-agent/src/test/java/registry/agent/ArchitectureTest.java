@@ -50,7 +50,7 @@ class ArchitectureTest {
                     .that()
                     .resideInAnyPackage(
                             "registry.agent.http.route..",
-                            "registry.agent.http.cluster..",
+                            "registry.agent.http.forward..",
                             "registry.agent.http.local..")
                     .should()
                     .dependOnClassesThat()

@@ -8,9 +8,9 @@ import java.util.List;
 import java.util.SortedMap;
 import registry.api.AutopilotConfig;
 import registry.server.Server;
-import registry.server.cluster.ClusterConsensus;
+import registry.server.autopilot.ClusterConsensus;
 import registry.server.config.AclConfig;
-import registry.server.config.BodyLimits;
+import registry.rpc.BodyLimits;
 import registry.server.config.ServerConfig;
 import registry.server.leader.Members;
 import registry.server.raft.Consensus;
@@ -18,7 +18,7 @@ import registry.server.raft.RaftDisk;
 import registry.server.raft.RaftListener;
 import registry.server.raft.StateMachine;
 import registry.server.storage.NodeStore;
-import registry.server.transport.Transport;
+import registry.rpc.transport.Transport;
 
 /** A real server, {@code n1}, that is a cluster by itself. */
 public final class SingleServer implements AutoCloseable {

@@ -5,15 +5,15 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import registry.api.cli.Flags;
-import registry.api.client.RegistryClient.Answer;
-import registry.api.client.UrlQuery;
+import registry.common.cli.Flags;
+import registry.common.client.RegistryClient.Answer;
+import registry.common.client.UrlQuery;
 import registry.api.json.Json;
-import registry.server.acl.Access;
-import registry.server.acl.Resource;
-import registry.server.acl.Right;
-import registry.server.acl.Rule;
-import registry.server.acl.Rules;
+import registry.server.acl.policy.Access;
+import registry.server.acl.policy.Resource;
+import registry.server.acl.policy.Right;
+import registry.server.acl.policy.Rule;
+import registry.server.acl.policy.Rules;
 
 /** Commands of {@code registry acl} beside those that each {@link AclKind} has. */
 final class AclCommands {

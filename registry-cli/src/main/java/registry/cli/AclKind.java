@@ -9,9 +9,9 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import registry.api.cli.Flags;
-import registry.api.client.RegistryClient.Answer;
-import registry.api.client.UrlQuery;
+import registry.common.cli.Flags;
+import registry.common.client.RegistryClient.Answer;
+import registry.common.client.UrlQuery;
 import registry.api.json.Json;
 
 /**

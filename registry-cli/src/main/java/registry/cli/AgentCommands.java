@@ -11,7 +11,7 @@ import registry.agent.config.ConfigException;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
 import registry.agent.config.LoadedConfig;
-import registry.api.cli.Flags;
+import registry.common.cli.Flags;
 
 /** {@code registry agent}, and what needs no agent to answer. */
 final class AgentCommands {

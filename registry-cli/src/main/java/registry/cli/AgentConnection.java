@@ -19,17 +19,17 @@ import java.util.Locale;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import registry.api.cli.Flags;
-import registry.api.client.RegistryClient;
-import registry.api.client.RegistryClient.Answer;
-import registry.api.client.UrlQuery;
+import registry.common.cli.Flags;
+import registry.common.client.RegistryClient;
+import registry.common.client.RegistryClient.Answer;
+import registry.common.client.UrlQuery;
 import registry.api.compat.GoBool;
-import registry.api.compat.GoUrl;
+import registry.common.net.GoUrl;
 import registry.api.json.Json;
-import registry.api.os.DurableFiles;
-import registry.api.tls.ClientTls;
-import registry.api.tls.TlsFile;
-import registry.api.tls.TlsFiles;
+import registry.common.os.DurableFiles;
+import registry.common.tls.ClientTls;
+import registry.common.tls.TlsFile;
+import registry.common.tls.TlsFiles;
 
 /**
  * The agent that a command talks to, found as Consul's commands find theirs; failures read as

@@ -20,8 +20,8 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
-import registry.api.tls.TlsFile;
-import registry.api.tls.TlsFiles;
+import registry.common.tls.TlsFile;
+import registry.common.tls.TlsFiles;
 
 /**
  * A certificate authority, and what it signs. The JDK's keytool writes the certificates. Keys are

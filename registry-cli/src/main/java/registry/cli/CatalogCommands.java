@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
-import registry.api.cli.Flags;
-import registry.api.client.UrlQuery;
+import registry.common.cli.Flags;
+import registry.common.client.UrlQuery;
 
 /** {@code registry catalog}. */
 final class CatalogCommands {

@@ -8,10 +8,10 @@ import java.time.Instant;
 import java.util.List;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
-import registry.api.cli.Flags;
-import registry.api.client.RegistryClient.Answer;
-import registry.api.client.UrlQuery;
-import registry.api.os.PrivateFiles;
+import registry.common.cli.Flags;
+import registry.common.client.RegistryClient.Answer;
+import registry.common.client.UrlQuery;
+import registry.common.os.PrivateFiles;
 
 /**
  * {@code registry debug}: what one looks at when something is wrong with an agent, over a while, in

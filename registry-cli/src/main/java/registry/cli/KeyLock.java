@@ -2,7 +2,7 @@ package registry.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
-import registry.api.client.UrlQuery;
+import registry.common.client.UrlQuery;
 
 /** A lock with one holder: the session of its key. */
 record KeyLock(LockSession session, String path) implements ClusterLock {

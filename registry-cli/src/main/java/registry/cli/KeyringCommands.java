@@ -5,8 +5,8 @@ import java.security.SecureRandom;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
-import registry.api.cli.Flags;
-import registry.api.client.UrlQuery;
+import registry.common.cli.Flags;
+import registry.common.client.UrlQuery;
 import registry.api.json.Json;
 
 /** {@code registry keygen} and {@code registry keyring}: the keys that gossip is encrypted with. */

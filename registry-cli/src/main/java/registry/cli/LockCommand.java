@@ -13,8 +13,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.agent.watch.ScriptHandler;
-import registry.api.cli.Flags;
-import registry.api.os.HostEnvironment;
+import registry.common.cli.Flags;
+import registry.common.os.HostEnvironment;
 
 /** {@code registry lock}: runs a program while it has a lock. Source: Consul 1.9.8. */
 final class LockCommand {

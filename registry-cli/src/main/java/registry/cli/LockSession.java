@@ -7,8 +7,8 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-import registry.api.client.RegistryClient.Answer;
-import registry.api.client.UrlQuery;
+import registry.common.client.RegistryClient.Answer;
+import registry.common.client.UrlQuery;
 import registry.api.json.Json;
 
 /** The session that holds a lock, renewed until it is closed. */

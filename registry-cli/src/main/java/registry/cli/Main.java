@@ -13,14 +13,14 @@ import java.util.stream.Stream;
 import registry.agent.config.AgentFlags;
 import registry.agent.config.ConfigException;
 import registry.agent.log.AgentLog;
-import registry.api.cli.Commands;
-import registry.api.cli.Flags;
-import registry.api.cli.Nearest;
-import registry.api.client.UrlQuery;
+import registry.common.cli.Commands;
+import registry.common.cli.Flags;
+import registry.common.cli.Nearest;
+import registry.common.client.UrlQuery;
 import registry.api.json.Json;
-import registry.api.os.DurableFiles;
-import registry.api.os.HostEnvironment;
-import registry.api.os.NonBlockingOutput;
+import registry.common.os.DurableFiles;
+import registry.common.os.HostEnvironment;
+import registry.common.os.NonBlockingOutput;
 
 /** The entry point of {@code registry}: finds the subcommand and passes its arguments to it. */
 public final class Main {

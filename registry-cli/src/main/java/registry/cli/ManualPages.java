@@ -1,7 +1,7 @@
 package registry.cli;
 
 import registry.agent.Version;
-import registry.api.cli.HelpPages;
+import registry.common.cli.HelpPages;
 
 /** Prints the manual page ({@code man}) or the completion for bash, when packages are made. */
 final class ManualPages {

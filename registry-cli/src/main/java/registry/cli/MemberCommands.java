@@ -8,11 +8,11 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.regex.PatternSyntaxException;
 import java.util.stream.Collectors;
-import registry.api.cli.Flags;
-import registry.api.client.RegistryClient.Answer;
-import registry.api.client.UrlQuery;
+import registry.common.cli.Flags;
+import registry.common.client.RegistryClient.Answer;
+import registry.common.client.UrlQuery;
 import registry.api.json.Json;
-import registry.api.net.IpText;
+import registry.common.net.IpText;
 
 /** Commands on the members of the cluster. */
 final class MemberCommands {

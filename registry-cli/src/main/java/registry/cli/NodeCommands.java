@@ -5,8 +5,8 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import registry.api.HealthCheck;
-import registry.api.cli.Flags;
-import registry.api.client.UrlQuery;
+import registry.common.cli.Flags;
+import registry.common.client.UrlQuery;
 
 /** Commands on the agent that is asked. */
 final class NodeCommands {

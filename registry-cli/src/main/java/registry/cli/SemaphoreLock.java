@@ -6,7 +6,7 @@ import java.io.UncheckedIOException;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.TreeSet;
-import registry.api.client.UrlQuery;
+import registry.common.client.UrlQuery;
 import registry.api.json.Json;
 
 /**

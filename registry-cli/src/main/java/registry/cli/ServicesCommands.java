@@ -11,8 +11,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ServiceDefinition;
-import registry.api.cli.Flags;
-import registry.api.client.UrlQuery;
+import registry.common.cli.Flags;
+import registry.common.client.UrlQuery;
 import registry.api.json.Json;
 
 /** {@code registry services}. */

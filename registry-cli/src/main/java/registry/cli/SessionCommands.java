@@ -5,8 +5,8 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import registry.api.cli.Flags;
-import registry.api.client.UrlQuery;
+import registry.common.cli.Flags;
+import registry.common.client.UrlQuery;
 
 /** {@code registry session}: who holds which lock, and an end to it. Consul has no such command. */
 final class SessionCommands {

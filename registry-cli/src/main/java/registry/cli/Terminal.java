@@ -8,7 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Map;
 import registry.api.json.Json;
-import registry.api.os.DurableFiles;
+import registry.common.os.DurableFiles;
 
 /** What a command reads and writes: the process's own streams and environment, or a test's. */
 record Terminal(InputStream in, PrintStream out, PrintStream err, Map<String, String> environment) {

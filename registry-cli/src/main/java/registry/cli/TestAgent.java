@@ -14,11 +14,11 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
-import registry.api.client.RegistryClient;
-import registry.api.client.RegistryClient.Answer;
-import registry.api.client.UrlQuery;
+import registry.common.client.RegistryClient;
+import registry.common.client.RegistryClient.Answer;
+import registry.common.client.UrlQuery;
 import registry.api.json.Json;
-import registry.api.os.HostEnvironment;
+import registry.common.os.HostEnvironment;
 
 /** An agent of {@code registry test-cluster}: a process that the test may kill and freeze. */
 final class TestAgent {

@@ -27,7 +27,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
-import registry.api.cli.Flags;
+import registry.common.cli.Flags;
 import registry.api.json.Json;
 import registry.server.config.AclConfig;
 

@@ -13,8 +13,8 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
-import registry.api.cli.Flags;
-import registry.api.net.IpText;
+import registry.common.cli.Flags;
+import registry.common.net.IpText;
 
 /**
  * {@code registry tls}: certificates for port 8300.

@@ -10,8 +10,8 @@ import registry.agent.config.WatchDefinition;
 import registry.agent.watch.ScriptHandler;
 import registry.agent.watch.WatchHandler;
 import registry.agent.watch.WatchLoop;
-import registry.api.cli.Flags;
-import registry.api.client.RegistryClient;
+import registry.common.cli.Flags;
+import registry.common.client.RegistryClient;
 import registry.api.compat.GoBool;
 
 /**

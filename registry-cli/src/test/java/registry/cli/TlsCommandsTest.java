@@ -27,7 +27,7 @@ import java.util.Set;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.api.cli.Flags;
+import registry.common.cli.Flags;
 
 /** The files are read by the JDK, which is not who wrote them. */
 class TlsCommandsTest {

@@ -65,7 +65,7 @@ class ArchitectureTest {
                             "registry.server.catalog..",
                             "registry.server.health..",
                             "registry.server.kv..",
-                            "registry.server.query..",
+                            "registry.server.preparedquery..",
                             "registry.server.session..",
                             "registry.server.txn..")
                     .should()

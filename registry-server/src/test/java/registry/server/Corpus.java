@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import registry.api.os.Sha256;
+import registry.common.util.Sha256;
 
 /** Adds valid inputs to the corpus from which a fuzz target starts. See {@code dev/fuzz.sh}. */
 public final class Corpus {

@@ -11,13 +11,13 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
-import registry.api.os.ClientLimit;
-import registry.server.acl.Authorizer;
-import registry.server.acl.Rule;
-import registry.server.acl.Rules;
+import registry.common.limit.ClientLimit;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Rule;
+import registry.server.acl.policy.Rules;
 import registry.server.config.AclConfig;
-import registry.server.rpc.CurrentToken;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.CurrentToken;
+import registry.rpc.ServerRequest;
 
 /** Verifies that reads which examine many hidden rows are throttled per client. */
 class ExpensiveReadsTest {

@@ -16,7 +16,7 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import registry.api.compat.GoNames;
+import registry.api.json.GoNames;
 
 /**
  * Generates JSON for any record type by reflection. Most fields are absent or have a valid value,

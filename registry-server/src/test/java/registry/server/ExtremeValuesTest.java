@@ -40,19 +40,19 @@ import registry.api.PreparedQuery;
 import registry.api.Session;
 import registry.api.Txn;
 import registry.api.json.Json;
-import registry.server.acl.DefaultPolicy;
+import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
 import registry.server.dedup.DedupOp;
 import registry.server.dedup.RejectOp;
-import registry.server.dedup.RequestId;
+import registry.rpc.RequestId;
 import registry.server.fsm.CommandTypes;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
 import registry.server.raft.StateMachine;
-import registry.server.rpc.Answer;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Answer;
+import registry.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
-import registry.server.rpc.Trait;
+import registry.rpc.Trait;
 import registry.server.snapshot.RestoreOp;
 import registry.server.snapshot.SnapshotEndpoint;
 import registry.server.state.Op;
@@ -351,7 +351,7 @@ class ExtremeValuesTest {
         json.setExtremeRate(json.pick(EXTREME_RATES));
         String report =
                 json.object(
-                        Class.forName("registry.server.judgement.CompanionReport"),
+                        Class.forName("registry.server.health.summary.CompanionReport"),
                         RecordComponent::getName);
         var write =
                 new KvWrite(

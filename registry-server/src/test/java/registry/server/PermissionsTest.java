@@ -21,14 +21,14 @@ import registry.api.ApiException;
 import registry.api.KvWrite;
 import registry.api.Session;
 import registry.api.json.Json;
-import registry.server.acl.Authorizer;
-import registry.server.acl.DefaultPolicy;
-import registry.server.acl.Refusals;
-import registry.server.acl.Rule;
-import registry.server.acl.Rules;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.DefaultPolicy;
+import registry.server.acl.policy.Refusals;
+import registry.server.acl.policy.Rule;
+import registry.server.acl.policy.Rules;
 import registry.server.config.AclConfig;
-import registry.server.rpc.CurrentToken;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.CurrentToken;
+import registry.rpc.ServerRequest;
 import registry.server.state.State;
 
 /**

@@ -7,7 +7,7 @@ import java.util.SplittableRandom;
 import registry.api.ApiException;
 import registry.api.KvWrite;
 import registry.api.Session;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.ServerRequest;
 
 /** Writes of services, checks, keys and sessions that have to do with each other. */
 public final class RandomWrites {

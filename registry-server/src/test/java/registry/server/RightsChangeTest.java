@@ -19,9 +19,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.server.acl.DefaultPolicy;
+import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
-import registry.server.rpc.CurrentToken;
+import registry.rpc.CurrentToken;
 
 /** Reads with tokens whose rights change meanwhile. */
 class RightsChangeTest {

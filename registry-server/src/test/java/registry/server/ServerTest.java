@@ -8,9 +8,9 @@ import java.util.concurrent.CompletionException;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import registry.api.ApiException;
-import registry.server.rpc.Answer;
-import registry.server.rpc.Consistency;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Answer;
+import registry.rpc.Consistency;
+import registry.rpc.ServerRequest;
 
 class ServerTest {
     @AutoClose private final TestServer test = new TestServer();

@@ -23,15 +23,15 @@ import registry.api.KvWrite;
 import registry.api.Node;
 import registry.api.Session;
 import registry.api.json.Json;
-import registry.server.acl.TokenResolver;
+import registry.server.acl.policy.TokenResolver;
 import registry.server.config.AclConfig;
-import registry.server.config.BodyLimits;
+import registry.rpc.BodyLimits;
 import registry.server.config.ServerConfig;
 import registry.server.leader.Members;
 import registry.server.raft.LocalConsensus;
-import registry.server.rpc.Answer;
-import registry.server.rpc.ServerClient;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Answer;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 
 /**
  * A server over {@link LocalConsensus} with short forms of what tests ask of it, and gossip by

@@ -13,8 +13,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import registry.api.ApiException;
-import registry.server.rpc.Answer;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Answer;
+import registry.rpc.ServerRequest;
 
 class WakeUpTest {
     @AutoClose private final TestServer test = new TestServer();

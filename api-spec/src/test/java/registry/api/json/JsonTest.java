@@ -27,7 +27,6 @@ import registry.api.KvPair;
 import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.Weights;
-import registry.api.compat.GoNames;
 
 class JsonTest {
     record Box(@Nullable Object value) {}

@@ -19,7 +19,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.awaitility.core.ConditionTimeoutException;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 
 /**
  * New keys and new local services at every agent, and services that go again: whatever was

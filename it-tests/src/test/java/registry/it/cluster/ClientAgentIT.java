@@ -14,7 +14,7 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.api.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Answer;
 import registry.it.Cluster;
 import registry.it.Launcher;
 import registry.it.Node;

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import registry.api.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Answer;
 import registry.it.Cluster;
 import registry.it.Launcher;
 import registry.it.Node;

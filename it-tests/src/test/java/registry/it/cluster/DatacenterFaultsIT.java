@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import registry.api.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Answer;
 import registry.it.Cluster;
 import registry.it.Launcher;
 import registry.it.Node;

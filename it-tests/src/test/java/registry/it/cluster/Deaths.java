@@ -15,7 +15,7 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 import registry.it.Cluster;
 
 /** Nobody whom the test has left alone may be called dead in the catalogue, or vanish from it. */

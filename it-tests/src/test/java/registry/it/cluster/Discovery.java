@@ -20,7 +20,7 @@ import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.awaitility.core.ConditionTimeoutException;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 import registry.it.Cluster;
 import registry.it.Dns;
 import registry.it.Node;

@@ -127,7 +127,7 @@ final class DocumentationTest {
                         "consul-data",
                         "registry-agent",
                         "registry-cli",
-                        "haproxy-renderer")) {
+                        "registry-haproxy")) {
             try (var files = Files.walk(Path.of("..", module, "src/main/java"))) {
                 files.map(file -> file.getFileName().toString())
                         .filter(name -> name.endsWith(".java"))

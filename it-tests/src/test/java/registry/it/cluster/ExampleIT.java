@@ -8,7 +8,7 @@ import static org.awaitility.Awaitility.await;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 import registry.it.Cluster;
 import registry.it.NodeLogs;
 

@@ -14,7 +14,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
-import registry.api.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Answer;
 import registry.it.Cluster;
 import registry.it.Node;
 

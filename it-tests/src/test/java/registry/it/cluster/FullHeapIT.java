@@ -12,7 +12,7 @@ import java.util.TreeSet;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 import registry.it.Cluster;
 import registry.it.Node;
 import registry.it.NodeLogs;

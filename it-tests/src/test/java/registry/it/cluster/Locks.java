@@ -15,7 +15,7 @@ import java.util.Random;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 
 /**
  * Callers at every agent compete for one lock, give it back, destroy their session or now and then

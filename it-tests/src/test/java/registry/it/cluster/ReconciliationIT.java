@@ -13,7 +13,7 @@ import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import registry.api.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient.Answer;
 import registry.it.Cluster;
 import registry.it.Node;
 import registry.it.NodeLogs;

@@ -15,7 +15,7 @@ import java.util.Random;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 import registry.it.cluster.Operation.Action;
 import registry.it.cluster.Operation.Outcome;
 

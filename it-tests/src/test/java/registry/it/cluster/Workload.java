@@ -4,7 +4,7 @@ import java.net.URI;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 
 /** Callers that go on while things break, and a judgement when they are done. */
 abstract class Workload implements AutoCloseable {

@@ -14,7 +14,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 
 /**
  * Verifies that the reported outcome of a write is true: an acknowledged write is in the agent's

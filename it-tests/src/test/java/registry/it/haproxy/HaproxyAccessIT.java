@@ -11,7 +11,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 import registry.api.json.Json;
 import registry.it.LauncherProcess;
 

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 import registry.it.LauncherProcess;
 import registry.it.Ports;
 

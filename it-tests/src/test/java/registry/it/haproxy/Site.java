@@ -23,7 +23,7 @@ import java.util.function.Consumer;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionTimeoutException;
 import org.awaitility.pollinterval.IterativePollInterval;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 import registry.it.Launcher;
 import registry.it.LauncherProcess;
 import registry.it.Ports;

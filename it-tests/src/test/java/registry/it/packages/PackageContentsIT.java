@@ -29,7 +29,7 @@ final class PackageContentsIT {
             for source in dev packages docs README.md CHANGELOG.md pom.xml; do ln -s "$3/$source" .; done
             cp -a --attributes-only "$2/" home
             cp -a "$2/bin" "$2/etc" home
-            cp "$2"/lib/*.sh "$2/lib/registry-cli.jar" "$2/lib/haproxy-renderer.jar" home/lib
+            cp "$2"/lib/*.sh "$2/lib/registry-cli.jar" "$2/lib/registry-haproxy.jar" home/lib
             mkdir -p home/runtime/bin
             cp /bin/true home/runtime/bin/java
             touch home/lib/server.aot home/lib/cli.aot home/lib/client.aot

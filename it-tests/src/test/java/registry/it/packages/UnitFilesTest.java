@@ -25,7 +25,7 @@ class UnitFilesTest {
         String text =
                 Files.readString(
                         Path.of(
-                                "../haproxy-renderer/src/main/dist/etc/systemd",
+                                "../registry-haproxy/src/main/dist/etc/systemd",
                                 name + ".service"));
         Path unit = folder.resolve(name + ".service");
         // The programs have to be there, and the user.

@@ -2,7 +2,7 @@ package registry.agent.check;
 
 import java.time.Duration;
 import java.util.Optional;
-import registry.server.rpc.ServerClient;
+import registry.rpc.ServerClient;
 
 /**
  * Runs one check and blocks until it has a result. A failure is a result, not an exception. Its

@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
-import registry.server.compat.MembersOf;
+import registry.api.compat.MembersOf;
 
 /**
  * A check as a file, a flag or the API defines it. The components have the names of Consul's

@@ -14,9 +14,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.HealthCheck;
-import registry.api.tls.ClientTls;
-import registry.api.tls.TlsFiles;
-import registry.server.rpc.ServerClient;
+import registry.common.tls.ClientTls;
+import registry.common.tls.TlsFiles;
+import registry.rpc.ServerClient;
 
 /**
  * Runs checks at their intervals, each on a virtual thread of its own. A check's next run is an

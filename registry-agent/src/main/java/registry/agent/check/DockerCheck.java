@@ -9,12 +9,12 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.Objects;
-import registry.api.client.RegistryClient;
-import registry.api.client.RegistryClient.Answer;
-import registry.api.compat.PercentEncoding;
+import registry.common.client.RegistryClient;
+import registry.common.client.RegistryClient.Answer;
+import registry.common.net.PercentEncoding;
 import registry.api.json.Json;
-import registry.api.os.Bytes;
-import registry.api.tls.ClientTls;
+import registry.common.util.Bytes;
+import registry.common.tls.ClientTls;
 
 /**
  * Runs a program inside of a container, with the API of Docker, which podman has, too. Its exit

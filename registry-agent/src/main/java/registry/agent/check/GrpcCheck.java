@@ -10,8 +10,8 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import registry.api.compat.PercentEncoding;
-import registry.api.os.Bytes;
+import registry.common.net.PercentEncoding;
+import registry.common.util.Bytes;
 
 /**
  * Calls {@code grpc.health.v1.Health/Check} on a new connection. The check passes if the call

@@ -21,8 +21,8 @@ import org.eclipse.jetty.http.MetaData;
 import org.eclipse.jetty.http2.hpack.HpackDecoder;
 import org.eclipse.jetty.http2.hpack.HpackEncoder;
 import org.eclipse.jetty.http2.hpack.HpackException;
-import registry.api.net.HostPort;
-import registry.api.os.Bytes;
+import registry.common.net.HostPort;
+import registry.common.util.Bytes;
 
 /**
  * A minimal HTTP/2 client that sends one request or one ping per connection (RFC 9113). Header

@@ -7,8 +7,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import registry.api.client.RequestHead;
-import registry.api.compat.GoUrl;
+import registry.common.client.RequestHead;
+import registry.common.net.GoUrl;
 
 /**
  * Asks a web server: 2xx passes, 429 warns, all else is critical. Follows at most ten redirects,

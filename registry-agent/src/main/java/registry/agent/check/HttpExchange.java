@@ -14,11 +14,11 @@ import java.util.Map;
 import java.util.zip.GZIPInputStream;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
-import registry.api.client.Http1Response;
-import registry.api.client.RequestHead;
-import registry.api.compat.GoUrl;
-import registry.api.net.IpText;
-import registry.api.os.Bytes;
+import registry.common.client.Http1Response;
+import registry.common.client.RequestHead;
+import registry.common.net.GoUrl;
+import registry.common.net.IpText;
+import registry.common.util.Bytes;
 
 /**
  * One HTTP/1.1 question on a connection of its own. The JDK's clients would set neither Host nor

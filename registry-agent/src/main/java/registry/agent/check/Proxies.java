@@ -6,10 +6,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import registry.api.compat.GoUrl;
-import registry.api.net.HostPort;
-import registry.api.net.IpNetwork;
-import registry.api.net.IpText;
+import registry.common.net.GoUrl;
+import registry.common.net.HostPort;
+import registry.common.net.IpNetwork;
+import registry.common.net.IpText;
 
 /**
  * The proxies that the environment names, and the servers that are asked without one. Source:

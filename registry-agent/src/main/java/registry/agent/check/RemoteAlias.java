@@ -7,8 +7,8 @@ import java.util.Map;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
-import registry.server.rpc.Answer;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Answer;
+import registry.rpc.ServerRequest;
 
 /**
  * An alias of another node or of a service there. A run ends when the checks of that node have

@@ -11,8 +11,8 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.GoDuration;
-import registry.api.os.DiskIo;
-import registry.api.os.HostEnvironment;
+import registry.common.os.DiskIo;
+import registry.common.os.HostEnvironment;
 
 /**
  * Runs a program of the node: exit status 0 passes, 1 warns, all else is critical; the output is

@@ -9,9 +9,9 @@ import java.io.OutputStream;
 import java.net.InetAddress;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
-import registry.api.compat.PercentEncoding;
-import registry.api.net.IpText;
-import registry.api.os.Bytes;
+import registry.common.net.PercentEncoding;
+import registry.common.net.IpText;
+import registry.common.util.Bytes;
 
 /**
  * The client side of a SOCKS5 CONNECT (RFC 1928) with optional password authentication (RFC 1929).

@@ -3,7 +3,7 @@ package registry.agent.check;
 import java.io.IOException;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
-import registry.api.net.HostPort;
+import registry.common.net.HostPort;
 
 /** Passes when something accepts a connection, and shakes hands when it is to speak TLS. */
 record TcpCheck(String tcp, boolean tcpUseTls) implements Check {

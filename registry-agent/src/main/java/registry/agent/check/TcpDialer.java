@@ -22,8 +22,8 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
-import registry.api.net.IpNetwork;
-import registry.api.net.IpText;
+import registry.common.net.IpNetwork;
+import registry.common.net.IpText;
 
 /** Opens TCP connections with a timeout; errors have the form that users of Consul know. */
 final class TcpDialer {

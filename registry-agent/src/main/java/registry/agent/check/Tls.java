@@ -9,8 +9,8 @@ import javax.net.ssl.SNIServerName;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.StandardConstants;
-import registry.api.net.IpText;
-import registry.api.tls.ClientTls;
+import registry.common.net.IpText;
+import registry.common.tls.ClientTls;
 
 /** TLS on top of a connection of a check. */
 public final class Tls {

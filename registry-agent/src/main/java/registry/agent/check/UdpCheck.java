@@ -6,7 +6,7 @@ import java.net.DatagramSocket;
 import java.net.InetSocketAddress;
 import java.net.PortUnreachableException;
 import java.net.SocketTimeoutException;
-import registry.api.net.HostPort;
+import registry.common.net.HostPort;
 
 /**
  * Sends a datagram of one zero byte and passes unless the machine there refuses it: an answer

@@ -12,7 +12,7 @@ import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import registry.agent.config.AgentConfig.Addresses;
-import registry.api.net.IpText;
+import registry.common.net.IpText;
 
 /** Which addresses the agent listens on, and which it tells others. Source: Consul 1.9.8. */
 record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<String> warnings) {

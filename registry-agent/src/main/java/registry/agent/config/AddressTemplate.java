@@ -17,8 +17,8 @@ import java.util.regex.Pattern;
 import java.util.regex.PatternSyntaxException;
 import java.util.stream.Stream;
 import registry.agent.config.HostDefaults.HostAddress;
-import registry.api.net.IpNetwork;
-import registry.api.net.IpText;
+import registry.common.net.IpNetwork;
+import registry.common.net.IpText;
 
 /**
  * Address templates as in {@code {{ GetPrivateIP }}}: text around actions in braces, each a

@@ -18,15 +18,15 @@ import registry.agent.token.TokenUse;
 import registry.api.Locality;
 import registry.api.Node;
 import registry.api.compat.ConsulVersion;
-import registry.api.net.HostPort;
-import registry.api.net.IpNetwork;
-import registry.api.tls.TlsFiles;
+import registry.common.net.HostPort;
+import registry.common.net.IpNetwork;
+import registry.common.tls.TlsFiles;
 import registry.server.config.AclConfig;
-import registry.server.config.BodyLimits;
+import registry.rpc.BodyLimits;
 import registry.server.config.ServerConfig;
-import registry.server.encryption.Keyring;
-import registry.server.rpc.RequestLimits;
-import registry.server.transport.TransportTls;
+import registry.rpc.encryption.Keyring;
+import registry.rpc.RequestLimits;
+import registry.rpc.transport.TransportTls;
 
 /**
  * What an agent was told by defaults, files and flags, merged and checked. Components have the

@@ -20,13 +20,13 @@ import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.AgentConfig.Ports;
 import registry.api.AutopilotConfig;
 import registry.api.Locality;
-import registry.api.net.HostPort;
-import registry.api.net.IpNetwork;
-import registry.api.net.IpText;
-import registry.api.tls.TlsFiles;
+import registry.common.net.HostPort;
+import registry.common.net.IpNetwork;
+import registry.common.net.IpText;
+import registry.common.tls.TlsFiles;
 import registry.server.catalog.Metadata;
 import registry.server.config.ServerConfig;
-import registry.server.encryption.Keyring;
+import registry.rpc.encryption.Keyring;
 
 /** Binds the merged tree to the record: defaults, and the rules that concern several keys. */
 record ConfigBinder(

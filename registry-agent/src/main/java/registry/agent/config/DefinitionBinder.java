@@ -15,7 +15,7 @@ import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
-import registry.api.os.DurableFiles;
+import registry.common.os.DurableFiles;
 
 /** Makes definitions of one source's checked tree; what the command line says has no file. */
 record DefinitionBinder(String source, @Nullable Path file, Consumer<String> warnings) {

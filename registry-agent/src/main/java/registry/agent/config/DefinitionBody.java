@@ -4,7 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import registry.agent.check.CheckDefinition;
 import registry.api.Weights;
-import registry.server.compat.GoBody;
+import registry.api.compat.GoBody;
 
 /** Reads the definition of a service, as requests and Consul's own files have it. */
 public final class DefinitionBody {

@@ -9,7 +9,7 @@ import registry.agent.check.CheckDefinition;
 import registry.agent.check.CheckKind;
 import registry.api.ServiceAddress;
 import registry.api.Weights;
-import registry.api.net.IpText;
+import registry.common.net.IpText;
 import registry.server.catalog.Metadata;
 import registry.server.rpc.FieldLimits;
 

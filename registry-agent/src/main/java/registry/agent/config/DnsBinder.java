@@ -17,8 +17,8 @@ import java.util.regex.Pattern;
 import registry.agent.config.AgentConfig.Dns;
 import registry.agent.config.AgentConfig.Soa;
 import registry.api.json.GoDuration;
-import registry.api.net.HostPort;
-import registry.api.net.IpText;
+import registry.common.net.HostPort;
+import registry.common.net.IpText;
 
 /** Binds what concerns DNS: {@code dns_config}, the domains, the recursors. */
 record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults) {

@@ -9,7 +9,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import registry.api.os.TextFiles;
+import registry.common.os.TextFiles;
 
 /** What the defaults take from the host. */
 record HostDefaults(String hostName, List<HostAddress> addresses) {

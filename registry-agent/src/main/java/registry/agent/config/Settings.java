@@ -19,7 +19,7 @@ import registry.agent.config.ValueType.Scalar;
 import registry.agent.config.ValueType.Section;
 import registry.agent.config.ValueType.SectionMap;
 import registry.agent.config.ValueType.Sections;
-import registry.api.compat.GoNames;
+import registry.api.json.GoNames;
 import registry.api.json.GoDuration;
 import registry.api.json.Json;
 

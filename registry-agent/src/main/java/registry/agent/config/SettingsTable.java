@@ -12,7 +12,7 @@ import registry.agent.config.ValueType.Scalar;
 import registry.agent.config.ValueType.Section;
 import registry.agent.config.ValueType.SectionMap;
 import registry.agent.config.ValueType.Sections;
-import registry.api.os.TextFiles;
+import registry.common.os.TextFiles;
 
 /** Reads {@code settings.txt}, which says what its lines mean. */
 final class SettingsTable {

@@ -18,9 +18,9 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import registry.api.json.Hcl;
+import registry.common.hcl.Hcl;
 import registry.api.json.Json;
-import registry.api.os.DurableFiles;
+import registry.common.os.DurableFiles;
 
 /** Finds the files of a configuration and reads their JSON or HCL. */
 final class SourceReader {

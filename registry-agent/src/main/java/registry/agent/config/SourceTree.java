@@ -15,7 +15,7 @@ import registry.agent.config.ValueType.Scalar;
 import registry.agent.config.ValueType.Section;
 import registry.agent.config.ValueType.SectionMap;
 import registry.agent.config.ValueType.Sections;
-import registry.api.cli.Nearest;
+import registry.common.cli.Nearest;
 import registry.api.json.GoDuration;
 
 /**

@@ -7,9 +7,9 @@ import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig.Https;
-import registry.api.tls.TlsFile;
-import registry.api.tls.TlsFiles;
-import registry.server.transport.TransportTls;
+import registry.common.tls.TlsFile;
+import registry.common.tls.TlsFiles;
+import registry.rpc.transport.TransportTls;
 
 /**
  * Binds the keys of TLS. A key of {@code tls.internal_rpc} or {@code tls.https} comes before that

@@ -22,13 +22,13 @@ import registry.api.PreparedQuery;
 import registry.api.ServiceEntry;
 import registry.api.json.GoDuration;
 import registry.api.json.Json;
-import registry.api.net.IpText;
-import registry.api.os.BoundedCache;
-import registry.api.os.Strings;
-import registry.server.rpc.Answer;
-import registry.server.rpc.Consistency;
-import registry.server.rpc.ServerClient;
-import registry.server.rpc.ServerRequest;
+import registry.common.net.IpText;
+import registry.common.util.BoundedCache;
+import registry.api.json.Strings;
+import registry.rpc.Answer;
+import registry.rpc.Consistency;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
 
 /**

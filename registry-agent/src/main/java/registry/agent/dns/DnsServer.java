@@ -23,10 +23,10 @@ import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
 import registry.agent.metrics.Metrics;
 import registry.api.ApiException;
-import registry.api.os.ConnectionLimit;
-import registry.api.os.ListenException;
-import registry.api.os.OpenFiles;
-import registry.server.rpc.ServerClient;
+import registry.common.limit.ConnectionLimit;
+import registry.common.os.ListenException;
+import registry.common.os.OpenFiles;
+import registry.rpc.ServerClient;
 
 /**
  * The DNS interface: UDP and TCP on the configured addresses. One thread per address receives

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Name;
-import registry.api.net.IpText;
+import registry.common.net.IpText;
 
 /** Names from texts and back: labels are bytes, nothing in them is an escape. */
 final class Names {

@@ -29,8 +29,8 @@ import org.xbill.DNS.OPTRecord;
 import org.xbill.DNS.Rcode;
 import org.xbill.DNS.Record;
 import org.xbill.DNS.Section;
-import registry.api.os.ConnectionLimit;
-import registry.api.os.OpenFiles;
+import registry.common.limit.ConnectionLimit;
+import registry.common.os.OpenFiles;
 
 /** Forwards questions for names outside the domain to other servers. */
 final class Recursors {

@@ -23,7 +23,7 @@ import registry.agent.config.AgentConfig.Dns;
 import registry.agent.metrics.Metrics;
 import registry.agent.metrics.Series;
 import registry.api.ApiException;
-import registry.server.rpc.ServerClient;
+import registry.rpc.ServerClient;
 
 /**
  * Answers messages, whatever they came through: names of the domain by its {@link

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.Datagram.Kind;
 import registry.agent.gossip.GossipMessage.Comparison;
 import registry.agent.gossip.GossipMessage.Envelope;
-import registry.api.os.LruMap;
+import registry.common.util.LruMap;
 
 /**
  * Spreads updates (new versions of members' records) and broadcasts: each member tells its

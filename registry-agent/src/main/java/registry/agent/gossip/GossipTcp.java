@@ -20,8 +20,8 @@ import org.jgroups.util.UUID;
 import org.jgroups.util.Util;
 import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.encryption.GossipSockets;
-import registry.api.os.Bytes;
-import registry.api.os.ClientLimit;
+import registry.common.util.Bytes;
+import registry.common.limit.ClientLimit;
 
 /**
  * JGroups' TCP transport, in which sending never blocks, and which limits what others send. Its own

@@ -8,8 +8,8 @@ import java.net.InetSocketAddress;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.api.os.ListenException;
-import registry.server.encryption.DatagramCipher;
+import registry.common.os.ListenException;
+import registry.rpc.encryption.DatagramCipher;
 
 /**
  * Datagrams on the port number of the TCP transport. Heartbeats are sent here, because TCP delays

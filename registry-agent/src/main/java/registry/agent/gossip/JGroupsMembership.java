@@ -42,9 +42,9 @@ import registry.agent.gossip.encryption.IdentityProbe;
 import registry.api.ApiException;
 import registry.api.Member;
 import registry.api.Node;
-import registry.api.net.IpText;
-import registry.api.os.ListenException;
-import registry.api.os.LogLimit;
+import registry.common.net.IpText;
+import registry.common.os.ListenException;
+import registry.common.limit.LogLimit;
 
 /**
  * Gossip as the rest of the agent sees it: a member of the {@link GossipChannel}. Before it is

@@ -8,9 +8,9 @@ import java.util.ArrayList;
 import java.util.List;
 import registry.agent.gossip.encryption.GossipSockets;
 import registry.api.ApiException;
-import registry.api.net.HostPort;
-import registry.api.net.IpText;
-import registry.server.encryption.RefusedException;
+import registry.common.net.HostPort;
+import registry.common.net.IpText;
+import registry.rpc.encryption.RefusedException;
 
 /**
  * Checks that there are members at the addresses of a {@code join}, and adds those to the addresses

@@ -19,8 +19,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.gossip.GossipMessage.KeyringAnswer;
 import registry.agent.gossip.GossipMessage.KeyringAsk;
-import registry.api.os.DurableFiles;
-import registry.server.encryption.Keyring;
+import registry.common.os.DurableFiles;
+import registry.rpc.encryption.Keyring;
 
 /**
  * Changes the keyrings of all members: each member changes its own and answers. Keys are only sent

@@ -11,7 +11,7 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import registry.api.Member;
 import registry.api.json.Json;
-import registry.api.net.IpText;
+import registry.common.net.IpText;
 import registry.server.leader.Members;
 import registry.server.leader.Members.Peer;
 import registry.server.leader.Members.State;

@@ -21,9 +21,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.Json;
-import registry.api.net.HostPort;
-import registry.api.net.IpText;
-import registry.api.os.DurableFiles;
+import registry.common.net.HostPort;
+import registry.common.net.IpText;
+import registry.common.os.DurableFiles;
 
 /**
  * The addresses at which other members may be found: those of the configuration and of {@code

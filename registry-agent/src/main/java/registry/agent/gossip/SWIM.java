@@ -20,7 +20,7 @@ import org.jgroups.stack.IpAddress;
 import org.jgroups.stack.Protocol;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
-import registry.api.os.ListenException;
+import registry.common.os.ListenException;
 
 /**
  * The layer of the JGroups stack above {@link GossipTcp}, in the place of JGroups' own group

@@ -1,7 +1,7 @@
 package registry.agent.gossip;
 
 import java.net.InetSocketAddress;
-import registry.api.net.IpText;
+import registry.common.net.IpText;
 
 /**
  * An address at which a member may be found.

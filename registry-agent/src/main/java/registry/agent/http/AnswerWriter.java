@@ -11,9 +11,9 @@ import org.eclipse.jetty.server.Request;
 import org.eclipse.jetty.server.Response;
 import org.eclipse.jetty.util.Callback;
 import registry.agent.config.AgentConfig;
-import registry.server.acl.DefaultPolicy;
-import registry.server.rpc.Answer;
-import registry.server.rpc.Header;
+import registry.server.acl.policy.DefaultPolicy;
+import registry.rpc.Answer;
+import registry.rpc.Header;
 
 /** Turns answers into what goes over the wire. */
 final class AnswerWriter {

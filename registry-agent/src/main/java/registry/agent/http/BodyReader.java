@@ -12,8 +12,8 @@ import registry.agent.config.AgentConfig.Limits;
 import registry.agent.http.Routing.Routed;
 import registry.agent.http.route.Route;
 import registry.api.ApiException;
-import registry.api.os.ClientLimit;
-import registry.server.rpc.Trait;
+import registry.common.limit.ClientLimit;
+import registry.rpc.Trait;
 
 /**
  * Reads bodies of requests into memory, on threads that may wait. A body that is too long or too

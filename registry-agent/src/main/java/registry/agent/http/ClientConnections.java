@@ -11,9 +11,9 @@ import org.eclipse.jetty.io.ssl.SslConnection;
 import org.eclipse.jetty.server.ConnectionMetaData;
 import org.eclipse.jetty.server.Request;
 import org.jspecify.annotations.Nullable;
-import registry.api.os.ClientNetwork;
-import registry.api.os.ConnectionLimit;
-import registry.server.rpc.Answer;
+import registry.common.limit.ClientNetwork;
+import registry.common.limit.ConnectionLimit;
+import registry.rpc.Answer;
 
 /**
  * Counts the connections of each client; those above {@code limits.http_max_conns_per_client} are

@@ -11,7 +11,7 @@ import org.slf4j.LoggerFactory;
 import registry.agent.http.Routing.Refused;
 import registry.agent.http.Routing.Routed;
 import registry.api.json.GoDuration;
-import registry.server.rpc.Answer;
+import registry.rpc.Answer;
 
 /**
  * The first handler of every request. It rejects the request based on its headers, or starts an

@@ -22,10 +22,10 @@ import registry.agent.http.route.TokenRights;
 import registry.agent.metrics.Metrics;
 import registry.agent.metrics.Series;
 import registry.api.ApiException;
-import registry.api.os.DurableFiles;
-import registry.api.os.LogLimit;
-import registry.server.rpc.Answer;
-import registry.server.rpc.Trait;
+import registry.common.os.DurableFiles;
+import registry.common.limit.LogLimit;
+import registry.rpc.Answer;
+import registry.rpc.Trait;
 
 /**
  * Calls the handlers of routes: checks the rights of a request before, turns errors into answers,

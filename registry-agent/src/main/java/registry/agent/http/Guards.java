@@ -7,8 +7,8 @@ import java.util.Objects;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
-import registry.api.client.Browsers;
-import registry.api.net.IpNetwork;
+import registry.common.client.Browsers;
+import registry.common.net.IpNetwork;
 
 /**
  * Access rules: {@code block_endpoints}, {@code allow_write_http_from}, and the restrictions for

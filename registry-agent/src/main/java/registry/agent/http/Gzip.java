@@ -10,7 +10,7 @@ import java.util.zip.Deflater;
 import java.util.zip.GZIPOutputStream;
 import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.server.Request;
-import registry.server.rpc.Answer;
+import registry.rpc.Answer;
 
 /** Compresses bodies for clients that take it. */
 final class Gzip {

@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import registry.agent.config.AgentConfig;
-import registry.api.net.IpText;
-import registry.api.os.TextFiles;
+import registry.common.net.IpText;
+import registry.common.os.TextFiles;
 
 /**
  * The names in {@code Host} by which this agent may be asked. A page from elsewhere can let any

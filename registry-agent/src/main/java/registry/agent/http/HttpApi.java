@@ -21,7 +21,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
 import registry.agent.gossip.Membership;
-import registry.agent.http.cluster.ClusterRoutes;
+import registry.agent.http.forward.ClusterRoutes;
 import registry.agent.http.listener.HttpListeners;
 import registry.agent.http.local.AgentControl;
 import registry.agent.http.local.LocalRoutes;
@@ -29,10 +29,10 @@ import registry.agent.http.route.RouteTable;
 import registry.agent.http.route.TokenRights;
 import registry.agent.local.LocalState;
 import registry.agent.metrics.Metrics;
-import registry.api.os.OpenFiles;
-import registry.api.tls.TlsFiles;
-import registry.server.rpc.Answer;
-import registry.server.rpc.ServerClient;
+import registry.common.os.OpenFiles;
+import registry.common.tls.TlsFiles;
+import registry.rpc.Answer;
+import registry.rpc.ServerClient;
 
 /** The HTTP API of an agent: all routes, served by Jetty and Javalin. */
 public final class HttpApi implements AutoCloseable {

@@ -23,8 +23,8 @@ import org.eclipse.jetty.util.component.ContainerLifeCycle;
 import org.jspecify.annotations.Nullable;
 import registry.agent.http.route.Route;
 import registry.agent.http.route.RouteTable;
-import registry.server.rpc.Answer;
-import registry.server.rpc.Header;
+import registry.rpc.Answer;
+import registry.rpc.Header;
 
 /**
  * The Javalin application with all routes that have no reason against it. It calls their handlers

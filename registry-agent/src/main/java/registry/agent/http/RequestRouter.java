@@ -15,9 +15,9 @@ import registry.agent.http.route.RouteTable;
 import registry.agent.http.route.TokenRights;
 import registry.agent.http.route.UrlText;
 import registry.api.ApiException;
-import registry.api.compat.PercentEncoding;
-import registry.server.rpc.Answer;
-import registry.server.rpc.Trait;
+import registry.common.net.PercentEncoding;
+import registry.rpc.Answer;
+import registry.rpc.Trait;
 
 /**
  * Finds the route of a request by its head, or refuses it: paths, redirects, methods, and the

@@ -4,7 +4,7 @@ import java.util.Objects;
 import java.util.function.Supplier;
 import registry.agent.http.route.Request;
 import registry.agent.http.route.Route;
-import registry.server.rpc.Answer;
+import registry.rpc.Answer;
 
 /** What the head of a request leads to. */
 sealed interface Routing {

@@ -1,6 +1,6 @@
 package registry.agent.local;
 
-import registry.server.acl.Right;
+import registry.server.acl.policy.Right;
 
 /** Decides whether an alias check may copy the output of another check of this agent. */
 public interface AliasPermissions {

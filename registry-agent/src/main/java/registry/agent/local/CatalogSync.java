@@ -22,11 +22,11 @@ import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.json.Json;
-import registry.api.os.LogLimit;
-import registry.server.rpc.Answer;
-import registry.server.rpc.CurrentToken;
-import registry.server.rpc.ServerClient;
-import registry.server.rpc.ServerRequest;
+import registry.common.limit.LogLimit;
+import registry.rpc.Answer;
+import registry.rpc.CurrentToken;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 
 /**
  * Keeps this node's entries in the catalogue equal to the local state. What {@link LocalTables}

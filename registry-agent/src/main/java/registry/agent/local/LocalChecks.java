@@ -18,8 +18,8 @@ import registry.agent.check.TtlCheck;
 import registry.agent.config.AgentConfig.Checks;
 import registry.agent.token.AgentTokenClient;
 import registry.api.HealthCheck;
-import registry.server.acl.Right;
-import registry.server.rpc.ServerClient;
+import registry.server.acl.policy.Right;
+import registry.rpc.ServerClient;
 
 /**
  * Applies changes of definitions, runs this node's checks, and passes their results to the tables,

@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.config.ServiceDefinition;
 import registry.api.AgentService;
 import registry.api.json.Json;
-import registry.api.os.Sha256;
+import registry.common.util.Sha256;
 
 /** A service of this node. Guarded by {@link LocalTables}. */
 final class LocalService {

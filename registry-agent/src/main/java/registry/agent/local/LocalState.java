@@ -28,8 +28,8 @@ import registry.api.AgentService;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.Node;
-import registry.api.os.HeapUse;
-import registry.server.rpc.ServerClient;
+import registry.common.os.HeapUse;
+import registry.rpc.ServerClient;
 
 /**
  * The services and checks of this node with their results, stored in RocksDB. Safe for any thread:

@@ -24,7 +24,7 @@ import registry.agent.config.ServiceDefinition;
 import registry.agent.watch.WatchStore;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
-import registry.api.os.Bytes;
+import registry.common.util.Bytes;
 import registry.server.storage.NodeStore;
 import registry.server.storage.RowCopies;
 

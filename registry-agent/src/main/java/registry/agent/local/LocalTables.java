@@ -23,8 +23,8 @@ import registry.api.AgentService;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
-import registry.server.acl.Resource;
-import registry.server.acl.Right;
+import registry.server.acl.policy.Resource;
+import registry.server.acl.policy.Right;
 
 /**
  * The tables of this node's services and checks. Every method holds the one lock, for memory only,

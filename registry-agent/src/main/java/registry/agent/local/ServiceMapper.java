@@ -14,7 +14,7 @@ import registry.api.NodeService;
 import registry.api.ServiceAddress;
 import registry.api.json.GoDuration;
 import registry.api.json.Json;
-import registry.api.net.IpText;
+import registry.common.net.IpText;
 
 /** Converts definitions to the forms of the agent's API and of the catalogue. */
 final class ServiceMapper {

@@ -11,7 +11,7 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.api.os.DiskIo;
+import registry.common.os.DiskIo;
 
 /**
  * Writes rows to the database in the background, in the order in which they were submitted, so that

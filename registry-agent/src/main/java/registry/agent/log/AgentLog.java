@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig.Log;
 import registry.agent.metrics.Metrics;
 import registry.api.json.Json;
-import registry.api.os.NonBlockingOutput;
+import registry.common.os.NonBlockingOutput;
 
 /**
  * Consul's log lines on standard output: {@code 2026-11-22T11:59:59.556Z [INFO] agent.http:

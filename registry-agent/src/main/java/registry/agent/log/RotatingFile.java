@@ -16,7 +16,7 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig.LogFile;
-import registry.api.os.DurableFiles;
+import registry.common.os.DurableFiles;
 
 /**
  * The log file. Renames it when it is full or old, and deletes the oldest of the renamed ones.

@@ -2,9 +2,9 @@ package registry.agent.metrics;
 
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
-import registry.server.rpc.Answer;
-import registry.server.rpc.ServerClient;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Answer;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 
 /** Counts what an agent asks of the servers, and measures what it writes. */
 public final class MeteredServers implements ServerClient.Forwarding {

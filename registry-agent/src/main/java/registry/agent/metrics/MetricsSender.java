@@ -15,7 +15,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig.MetricsTargets;
 import registry.agent.config.AgentConfig.Telemetry;
-import registry.api.net.HostPort;
+import registry.common.net.HostPort;
 
 /**
  * Sends what came in each interval to statsd, statsite and DogStatsD, as lines {@code

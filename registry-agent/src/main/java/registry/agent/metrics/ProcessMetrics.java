@@ -11,7 +11,7 @@ import java.util.SortedMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import registry.api.os.HeapUse;
+import registry.common.os.HeapUse;
 
 /**
  * Metrics of the process: with Consul's names where the JVM has the same value, else below {@code

@@ -6,9 +6,9 @@ import java.util.Map;
 import registry.api.ApiException;
 import registry.api.Judgement;
 import registry.api.json.Json;
-import registry.server.rpc.Consistency;
-import registry.server.rpc.ServerClient;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Consistency;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 
 /** How many rows this server's state has, and on the leader how the servers are. */
 public record StateGauges(ServerClient server, String datacenter) implements Metrics.Gauges {

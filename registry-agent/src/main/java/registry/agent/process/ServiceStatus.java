@@ -11,9 +11,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.api.client.RegistryClient;
-import registry.api.net.IpText;
-import registry.api.systemd.Notifier;
+import registry.common.client.RegistryClient;
+import registry.common.net.IpText;
+import registry.common.systemd.Notifier;
 import registry.server.leader.Members.Peer;
 import registry.server.leader.Members.State;
 

@@ -7,7 +7,7 @@ import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig.ProcessConfig;
-import registry.api.os.SignalHandler;
+import registry.common.os.SignalHandler;
 
 /**
  * SIGHUP reloads, and SIGUSR1 writes the metrics to the log: both as soon as the agent has started.

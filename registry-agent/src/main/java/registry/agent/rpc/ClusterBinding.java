@@ -20,13 +20,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.rpc.ClusterSelector.Selection;
 import registry.api.json.Json;
-import registry.api.os.DurableFiles;
-import registry.server.cluster.ServerIdentity;
-import registry.server.cluster.ServerMonitor;
-import registry.server.encryption.Keyring;
+import registry.common.os.DurableFiles;
+import registry.server.autopilot.ServerIdentity;
+import registry.server.autopilot.ServerMonitor;
+import registry.rpc.encryption.Keyring;
 import registry.server.leader.Members;
-import registry.server.transport.Transport;
-import registry.server.transport.TransportTls;
+import registry.rpc.transport.Transport;
+import registry.rpc.transport.TransportTls;
 
 /**
  * Binds a client agent to one cluster. The transport uses the cluster's ID in every handshake, so

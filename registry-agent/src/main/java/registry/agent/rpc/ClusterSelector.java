@@ -14,8 +14,8 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.server.cluster.ServerIdentity;
-import registry.server.cluster.ServerMonitor.Response;
+import registry.server.autopilot.ServerIdentity;
+import registry.server.autopilot.ServerMonitor.Response;
 import registry.server.leader.Members;
 import registry.server.raft.Predecessor;
 

@@ -18,18 +18,18 @@ import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
 import registry.api.ApiException;
 import registry.api.Member;
-import registry.api.net.HostPort;
-import registry.api.net.IpText;
-import registry.api.os.LogLimit;
-import registry.server.encryption.Keyring;
+import registry.common.net.HostPort;
+import registry.common.net.IpText;
+import registry.common.limit.LogLimit;
+import registry.rpc.encryption.Keyring;
 import registry.server.leader.Members;
-import registry.server.rpc.Datacenters;
-import registry.server.rpc.Router;
+import registry.rpc.Datacenters;
+import registry.rpc.Router;
 import registry.server.rpc.RpcService;
-import registry.server.transport.PeerDialer;
-import registry.server.transport.Protocol;
-import registry.server.transport.Transport;
-import registry.server.transport.TransportTls;
+import registry.rpc.transport.PeerDialer;
+import registry.rpc.transport.Protocol;
+import registry.rpc.transport.Transport;
+import registry.rpc.transport.TransportTls;
 
 /**
  * The other datacenters, by the servers that {@code retry_join_wan} lists. Each address is dialled

@@ -10,11 +10,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.api.Member;
-import registry.api.net.IpText;
+import registry.common.net.IpText;
 import registry.server.leader.Members;
 import registry.server.rpc.RpcService;
-import registry.server.rpc.RpcTarget;
-import registry.server.transport.Transport;
+import registry.rpc.RpcTarget;
+import registry.rpc.transport.Transport;
 
 /**
  * The servers of another datacenter, as a server of this one uses them: like a client agent, but by

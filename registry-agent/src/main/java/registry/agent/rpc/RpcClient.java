@@ -18,18 +18,18 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
-import registry.api.net.IpText;
-import registry.server.cluster.ServerMonitor;
+import registry.common.net.IpText;
+import registry.server.autopilot.ServerMonitor;
 import registry.server.leader.Members;
-import registry.server.rpc.Freshness;
-import registry.server.rpc.RemoteServer;
-import registry.server.rpc.Router;
+import registry.rpc.Freshness;
+import registry.rpc.RemoteServer;
+import registry.rpc.Router;
 import registry.server.rpc.RpcService;
-import registry.server.rpc.RpcTarget;
-import registry.server.transport.PeerConnection;
-import registry.server.transport.PeerDialer;
-import registry.server.transport.Protocol;
-import registry.server.transport.Transport;
+import registry.rpc.RpcTarget;
+import registry.rpc.transport.PeerConnection;
+import registry.rpc.transport.PeerDialer;
+import registry.rpc.transport.Protocol;
+import registry.rpc.transport.Transport;
 
 /**
  * The servers as a client agent uses them. Gossip has their addresses, and a connection to each

@@ -11,7 +11,7 @@ import org.slf4j.LoggerFactory;
 import registry.agent.metrics.Metrics;
 import registry.api.ApiException;
 import registry.api.json.GoDuration;
-import registry.api.os.DurableFiles;
+import registry.common.os.DurableFiles;
 
 /**
  * Saves a snapshot whenever the newest one is as old as the interval, while it is this process's

@@ -25,8 +25,8 @@ import registry.agent.check.CheckResult;
 import registry.agent.check.ScriptCheck;
 import registry.agent.config.SnapshotAgentConfig;
 import registry.api.HealthCheck;
-import registry.api.os.DurableFiles;
-import registry.api.os.PrivateFiles;
+import registry.common.os.DurableFiles;
+import registry.common.os.PrivateFiles;
 import registry.server.snapshot.SnapshotArchive;
 
 /**

@@ -2,9 +2,9 @@ package registry.agent.token;
 
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import registry.server.rpc.Answer;
-import registry.server.rpc.ServerClient;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Answer;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 
 /**
  * The servers, for what the agent does by itself: requests without a token get one of the agent's

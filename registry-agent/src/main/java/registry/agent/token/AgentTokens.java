@@ -12,8 +12,8 @@ import java.util.UUID;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.Json;
-import registry.api.os.DiskIo;
-import registry.api.os.DurableFiles;
+import registry.common.os.DiskIo;
+import registry.common.os.DurableFiles;
 
 /**
  * This agent's own tokens: those of the configuration, and over them those set over HTTP, which are

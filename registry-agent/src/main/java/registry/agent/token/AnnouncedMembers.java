@@ -7,7 +7,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import registry.server.leader.Members;
-import registry.server.token.Tokens;
+import registry.server.acl.Tokens;
 
 /** The gossip members, to whom this agent also announces facts of its own. */
 public final class AnnouncedMembers implements Members {

@@ -9,10 +9,10 @@ import java.util.Map;
 import java.util.TreeMap;
 import registry.agent.check.HttpExchange;
 import registry.agent.check.Tls;
-import registry.api.compat.GoUrl;
+import registry.common.net.GoUrl;
 import registry.api.json.GoDuration;
 import registry.api.json.Json;
-import registry.api.tls.ClientTls;
+import registry.common.tls.ClientTls;
 
 /** Sends each result as {@code http_handler_config} says, the index in {@code X-Consul-Index}. */
 record HttpHandler(JsonNode config) implements WatchHandler {

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.check.OutputTail;
 import registry.agent.check.ScriptCheck;
 import registry.api.json.Json;
-import registry.api.os.DiskIo;
-import registry.api.os.HostEnvironment;
+import registry.common.os.DiskIo;
+import registry.common.os.HostEnvironment;
 
 /**
  * Runs a program for each result: compact JSON and a newline on its standard input, the index in

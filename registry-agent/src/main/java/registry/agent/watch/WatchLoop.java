@@ -5,8 +5,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.function.BiConsumer;
 import registry.agent.config.WatchDefinition;
-import registry.api.client.RegistryClient;
-import registry.api.client.RegistryClient.Answer;
+import registry.common.client.RegistryClient;
+import registry.common.client.RegistryClient.Answer;
 
 /**
  * Repeats a blocking query and hands each new result to a handler. Run by one thread, which it

@@ -12,9 +12,9 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.WatchDefinition;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 import registry.api.json.Json;
-import registry.api.tls.ClientTls;
+import registry.common.tls.ClientTls;
 
 /**
  * The watches of an agent's configuration, each on a virtual thread that asks the agent's own HTTP

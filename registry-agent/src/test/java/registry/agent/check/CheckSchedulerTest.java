@@ -20,7 +20,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.local.FakeServers;
 import registry.api.json.Json;
-import registry.api.tls.TlsFiles;
+import registry.common.tls.TlsFiles;
 
 class CheckSchedulerTest {
     private static final Duration MINUTE = Duration.ofMinutes(1);

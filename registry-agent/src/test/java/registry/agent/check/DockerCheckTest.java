@@ -16,7 +16,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import registry.agent.local.FakeServers;
 import registry.api.json.Json;
-import registry.api.tls.ClientTls;
+import registry.common.tls.ClientTls;
 
 /** With the calls of Docker's API that a program in a container takes. */
 class DockerCheckTest {

@@ -6,7 +6,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import registry.api.compat.GoUrl;
+import registry.common.net.GoUrl;
 
 /** The same environment means the same as to Go's programs. */
 class ProxiesTest {

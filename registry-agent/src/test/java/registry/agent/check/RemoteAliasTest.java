@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import registry.agent.local.FakeServers;
 import registry.api.HealthCheck;
 import registry.api.NodeService;
-import registry.api.tls.TlsFiles;
+import registry.common.tls.TlsFiles;
 
 class RemoteAliasTest {
     private final FakeServers servers = new FakeServers();

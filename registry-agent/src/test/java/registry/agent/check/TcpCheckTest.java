@@ -27,10 +27,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import registry.api.net.HostPort;
-import registry.api.tls.ClientTls;
-import registry.api.tls.TlsFile;
-import registry.api.tls.TlsFiles;
+import registry.common.net.HostPort;
+import registry.common.tls.ClientTls;
+import registry.common.tls.TlsFile;
+import registry.common.tls.TlsFiles;
 
 class TcpCheckTest {
     @Test

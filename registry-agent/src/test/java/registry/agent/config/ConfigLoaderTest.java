@@ -20,12 +20,12 @@ import registry.agent.check.CheckDefinition;
 import registry.agent.token.TokenUse;
 import registry.api.ServiceAddress;
 import registry.api.Weights;
-import registry.api.net.HostPort;
-import registry.api.tls.TlsFile;
-import registry.api.tls.TlsFiles;
-import registry.server.acl.DefaultPolicy;
+import registry.common.net.HostPort;
+import registry.common.tls.TlsFile;
+import registry.common.tls.TlsFiles;
+import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
-import registry.server.transport.TransportTls;
+import registry.rpc.transport.TransportTls;
 
 class ConfigLoaderTest {
     @TempDir private Path directory;

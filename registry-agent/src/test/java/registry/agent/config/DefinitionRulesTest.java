@@ -10,7 +10,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.ServiceAddress;
 import registry.api.Weights;
-import registry.api.net.IpText;
+import registry.common.net.IpText;
 import registry.server.catalog.Metadata;
 
 class DefinitionRulesTest {

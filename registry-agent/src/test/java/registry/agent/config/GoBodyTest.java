@@ -20,7 +20,7 @@ import registry.api.ApiException;
 import registry.api.CatalogRegistration;
 import registry.api.Txn;
 import registry.api.Weights;
-import registry.server.compat.GoBody;
+import registry.api.compat.GoBody;
 
 /** Bodies are read as Go reads them, and refused in its words. */
 class GoBodyTest {

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 import registry.agent.config.HostDefaults.HostAddress;
 import registry.api.json.Json;
-import registry.api.net.IpNetwork;
+import registry.common.net.IpNetwork;
 
 /**
  * Files of a test and what a loader makes of them; paths in messages are relative to their

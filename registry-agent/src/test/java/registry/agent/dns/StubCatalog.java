@@ -14,9 +14,9 @@ import registry.api.NodeService;
 import registry.api.ServiceEntry;
 import registry.api.Weights;
 import registry.api.json.Json;
-import registry.server.rpc.Answer;
-import registry.server.rpc.ServerClient;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Answer;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 
 /** A catalogue in memory, read as servers are. */
 final class StubCatalog implements ServerClient {

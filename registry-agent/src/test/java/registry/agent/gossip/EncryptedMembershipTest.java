@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.api.Member;
-import registry.server.encryption.Keyring;
+import registry.rpc.encryption.Keyring;
 
 @Execution(ExecutionMode.CONCURRENT)
 class EncryptedMembershipTest {

@@ -10,8 +10,8 @@ import java.util.Random;
 import java.util.UUID;
 import org.jgroups.BytesMessage;
 import registry.api.json.Json;
-import registry.server.encryption.DatagramCipher;
-import registry.server.encryption.Keyring;
+import registry.rpc.encryption.DatagramCipher;
+import registry.rpc.encryption.Keyring;
 import registry.server.leader.Members;
 
 /**

@@ -22,7 +22,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.gossip.encryption.IdentityProbe;
 import registry.agent.gossip.encryption.IdentityProbe.Identity;
-import registry.server.encryption.Keyring;
+import registry.rpc.encryption.Keyring;
 import registry.server.leader.Members;
 import registry.server.leader.Members.ProbeResult;
 

@@ -8,7 +8,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import registry.agent.gossip.GossipMessage.KeyringAnswer;
 import registry.agent.gossip.GossipMessage.KeyringAsk;
-import registry.server.encryption.Keyring;
+import registry.rpc.encryption.Keyring;
 
 class KeyringRoundsTest {
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";

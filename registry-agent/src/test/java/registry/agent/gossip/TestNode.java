@@ -20,7 +20,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
 import registry.api.Member;
-import registry.server.encryption.Keyring;
+import registry.rpc.encryption.Keyring;
 
 /** A node on loopback, and what tests ask of it. */
 record TestNode(

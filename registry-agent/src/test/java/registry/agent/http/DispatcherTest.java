@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.ApiException;
-import registry.api.compat.PercentEncoding;
+import registry.common.net.PercentEncoding;
 import registry.api.json.Json;
 
 /** What holds for every request. Expected answers are those captured of Consul 1.9.8. */

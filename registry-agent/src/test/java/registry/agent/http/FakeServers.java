@@ -11,11 +11,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import registry.api.ApiException;
 import registry.api.json.Json;
-import registry.api.os.Bytes;
-import registry.server.rpc.Answer;
-import registry.server.rpc.Content;
-import registry.server.rpc.ServerClient;
-import registry.server.rpc.ServerRequest;
+import registry.common.util.Bytes;
+import registry.rpc.Answer;
+import registry.rpc.Content;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 
 /**
  * Servers with one index for all they know: every write moves it and wakes all that is held. Keys

@@ -17,8 +17,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import registry.api.tls.TlsFile;
-import registry.api.tls.TlsFiles;
+import registry.common.tls.TlsFile;
+import registry.common.tls.TlsFiles;
 
 /** The API over HTTP/2, asked by the JDK's client: many requests on one connection. */
 class Http2Test {

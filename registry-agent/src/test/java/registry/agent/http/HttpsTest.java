@@ -26,10 +26,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import registry.api.client.RegistryClient;
-import registry.api.tls.ClientTls;
-import registry.api.tls.TlsFile;
-import registry.api.tls.TlsFiles;
+import registry.common.client.RegistryClient;
+import registry.common.tls.ClientTls;
+import registry.common.tls.TlsFile;
+import registry.common.tls.TlsFiles;
 
 /** The API over TLS, as our own clients and others see it. */
 class HttpsTest {

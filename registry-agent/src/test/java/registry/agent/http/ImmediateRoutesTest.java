@@ -25,7 +25,7 @@ import registry.agent.http.route.Request;
 import registry.agent.http.route.Route;
 import registry.api.ApiException;
 import registry.server.config.AclConfig;
-import registry.server.rpc.Trait;
+import registry.rpc.Trait;
 
 /** Servers answer reads on the selector's thread, where nothing may wait. */
 class ImmediateRoutesTest {

@@ -22,14 +22,14 @@ import registry.api.ApiException;
 import registry.api.CatalogRegistration;
 import registry.api.NodeService;
 import registry.api.Txn;
-import registry.api.client.Http1Response;
-import registry.api.compat.GoUrl;
-import registry.api.json.Hcl;
-import registry.server.acl.DefaultPolicy;
-import registry.server.acl.Grant;
-import registry.server.compat.GoBody;
+import registry.common.client.Http1Response;
+import registry.common.net.GoUrl;
+import registry.common.hcl.Hcl;
+import registry.server.acl.policy.DefaultPolicy;
+import registry.server.acl.policy.Grant;
+import registry.api.compat.GoBody;
 import registry.server.filter.Filter;
-import registry.server.rpc.Answer;
+import registry.rpc.Answer;
 
 /** Whatever comes over HTTP or stands in a file is read in a time that grows with its length. */
 class LinearReadersTest {

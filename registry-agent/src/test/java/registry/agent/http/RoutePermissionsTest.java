@@ -39,12 +39,12 @@ import registry.agent.config.AgentConfig;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.server.Server;
-import registry.server.acl.DefaultPolicy;
-import registry.server.acl.Grant;
+import registry.server.acl.policy.DefaultPolicy;
+import registry.server.acl.policy.Grant;
 import registry.server.config.AclConfig;
-import registry.server.rpc.Answer;
-import registry.server.rpc.ServerClient;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Answer;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 
 /**
  * Asks each route of the table without a token, with all rights but one that it needs, and with

@@ -15,7 +15,7 @@ import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.ApiException;
-import registry.api.os.ClientLimit;
+import registry.common.limit.ClientLimit;
 
 /** Large answers are written while their clients take them. */
 @ParameterizedClass(name = "server: {0}")

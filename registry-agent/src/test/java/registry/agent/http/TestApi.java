@@ -29,7 +29,7 @@ import registry.agent.metrics.ProcessMetrics;
 import registry.agent.token.AgentTokens;
 import registry.api.Node;
 import registry.api.json.Json;
-import registry.server.rpc.ServerClient;
+import registry.rpc.ServerClient;
 import registry.server.storage.NodeStore;
 
 /** An HTTP API on a free port of the loopback, over servers that the test holds in its hand. */

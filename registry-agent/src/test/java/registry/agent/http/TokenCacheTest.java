@@ -8,11 +8,11 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
-import registry.server.acl.DefaultPolicy;
-import registry.server.acl.Grant;
-import registry.server.rpc.Answer;
-import registry.server.rpc.ServerRequest;
-import registry.server.token.Tokens;
+import registry.server.acl.policy.DefaultPolicy;
+import registry.server.acl.policy.Grant;
+import registry.rpc.Answer;
+import registry.rpc.ServerRequest;
+import registry.server.acl.Tokens;
 
 /** With the default policy {@code warn}, the servers accept every secret that a client invents. */
 class TokenCacheTest {

@@ -24,8 +24,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.api.client.RegistryClient;
-import registry.api.tls.ClientTls;
+import registry.common.client.RegistryClient;
+import registry.common.tls.ClientTls;
 
 /** The API on a UNIX socket, asked by our own client. */
 class UnixSocketTest {

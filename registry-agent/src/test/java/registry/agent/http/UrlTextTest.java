@@ -8,7 +8,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.http.route.QueryString;
 import registry.agent.http.route.UrlText;
-import registry.api.compat.PercentEncoding;
+import registry.common.net.PercentEncoding;
 
 /** Paths and parameters are read and written as Go does. */
 class UrlTextTest {

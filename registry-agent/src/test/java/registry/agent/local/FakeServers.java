@@ -13,9 +13,9 @@ import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.json.Json;
-import registry.server.rpc.Answer;
-import registry.server.rpc.ServerClient;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Answer;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 
 /** A catalogue in memory that answers as servers do, and can be taken down. */
 public final class FakeServers implements ServerClient {

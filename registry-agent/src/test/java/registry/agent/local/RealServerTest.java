@@ -32,9 +32,9 @@ import registry.api.HealthCheck;
 import registry.api.json.Json;
 import registry.server.Server;
 import registry.server.config.AclConfig;
-import registry.server.rpc.Answer;
-import registry.server.rpc.ServerClient;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Answer;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 
 /** Local state and a server in one process over one database, as in an agent of a single node. */
 class RealServerTest {

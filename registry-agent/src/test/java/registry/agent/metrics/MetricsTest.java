@@ -19,10 +19,10 @@ import registry.agent.config.AgentConfig.MetricsTargets;
 import registry.agent.config.AgentConfig.Telemetry;
 import registry.agent.metrics.Metrics.Finished;
 import registry.api.ApiException;
-import registry.api.net.HostPort;
-import registry.server.rpc.Answer;
-import registry.server.rpc.ServerClient;
-import registry.server.rpc.ServerRequest;
+import registry.common.net.HostPort;
+import registry.rpc.Answer;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 
 /** What is counted and measured, as Consul and Prometheus show it. */
 class MetricsTest {

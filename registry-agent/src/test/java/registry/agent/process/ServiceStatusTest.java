@@ -11,8 +11,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
-import registry.api.client.RegistryClient;
-import registry.api.tls.ClientTls;
+import registry.common.client.RegistryClient;
+import registry.common.tls.ClientTls;
 import registry.server.leader.Members.Peer;
 import registry.server.leader.Members.State;
 

@@ -10,8 +10,8 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import registry.agent.rpc.ClusterSelector.Selection;
-import registry.server.cluster.ServerIdentity;
-import registry.server.cluster.ServerMonitor.Response;
+import registry.server.autopilot.ServerIdentity;
+import registry.server.autopilot.ServerMonitor.Response;
 import registry.server.leader.Members;
 import registry.server.raft.Predecessor;
 

@@ -26,16 +26,16 @@ import registry.agent.config.ConfigSources;
 import registry.api.ApiException;
 import registry.api.Member;
 import registry.api.json.Json;
-import registry.server.dedup.CurrentWrite;
-import registry.server.dedup.RequestId;
-import registry.server.encryption.Keyring;
+import registry.rpc.CurrentWrite;
+import registry.rpc.RequestId;
+import registry.rpc.encryption.Keyring;
 import registry.server.leader.Members;
-import registry.server.rpc.Answer;
-import registry.server.rpc.Datacenters;
-import registry.server.rpc.ServerClient;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Answer;
+import registry.rpc.Datacenters;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 import registry.server.rpc.ServerRpc;
-import registry.server.transport.Transport;
+import registry.rpc.transport.Transport;
 
 /** Servers of several datacenters, over real connections. */
 @Execution(ExecutionMode.CONCURRENT)

@@ -29,23 +29,23 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.api.ApiException;
 import registry.api.json.Json;
-import registry.server.dedup.CurrentWrite;
-import registry.server.dedup.RequestId;
-import registry.server.encryption.Admission.Role;
+import registry.rpc.CurrentWrite;
+import registry.rpc.RequestId;
+import registry.rpc.encryption.Admission.Role;
 import registry.server.leader.Members;
-import registry.server.rpc.Answer;
-import registry.server.rpc.Consistency;
-import registry.server.rpc.Content;
-import registry.server.rpc.Datacenters;
-import registry.server.rpc.Freshness;
-import registry.server.rpc.RemoteServer;
+import registry.rpc.Answer;
+import registry.rpc.Consistency;
+import registry.rpc.Content;
+import registry.rpc.Datacenters;
+import registry.rpc.Freshness;
+import registry.rpc.RemoteServer;
 import registry.server.rpc.RpcService;
-import registry.server.rpc.ServerClient;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 import registry.server.rpc.ServerRpc;
-import registry.server.transport.PeerConnection;
-import registry.server.transport.Protocol;
-import registry.server.transport.Transport;
+import registry.rpc.transport.PeerConnection;
+import registry.rpc.transport.Protocol;
+import registry.rpc.transport.Transport;
 
 @Execution(ExecutionMode.CONCURRENT)
 class RpcClientTest {

@@ -7,9 +7,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import registry.api.ApiException;
-import registry.server.rpc.Answer;
-import registry.server.rpc.ServerClient;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Answer;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 
 /** The servers of a datacenter, whose only service is set by hand. */
 final class Site implements ServerClient {

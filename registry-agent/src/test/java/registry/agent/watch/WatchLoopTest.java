@@ -21,9 +21,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.config.WatchDefinition;
-import registry.api.client.RegistryClient;
+import registry.common.client.RegistryClient;
 import registry.api.json.Json;
-import registry.api.tls.ClientTls;
+import registry.common.tls.ClientTls;
 
 class WatchLoopTest {
     private final LinkedBlockingQueue<String> handled = new LinkedBlockingQueue<>();

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.agent.config.WatchDefinition;
 import registry.api.json.Json;
-import registry.api.tls.ClientTls;
+import registry.common.tls.ClientTls;
 
 class WatchRunnerTest {
     @TempDir private Path directory;

@@ -1,6 +1,4 @@
-/**
- * Access control: rights, the rules that give them, and what a token may do. No input or output.
- */
+/** Tokens, policies and roles of access control. */
 @NullMarked
 package registry.server.acl;
 

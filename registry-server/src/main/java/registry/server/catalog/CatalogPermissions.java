@@ -8,9 +8,9 @@ import registry.api.CatalogRegistration;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
-import registry.server.acl.Authorizer;
-import registry.server.acl.Resource;
-import registry.server.acl.Right;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Resource;
+import registry.server.acl.policy.Right;
 import registry.server.state.Keys;
 import registry.server.state.State;
 

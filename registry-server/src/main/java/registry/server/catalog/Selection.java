@@ -9,7 +9,7 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 import registry.api.Node;
 import registry.api.NodeService;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.ServerRequest;
 import registry.server.state.Keys;
 import registry.server.state.State;
 

@@ -1,6 +1,6 @@
 package registry.server.config;
 
-import registry.server.acl.DefaultPolicy;
+import registry.server.acl.policy.DefaultPolicy;
 
 /**
  * Access control of a server.

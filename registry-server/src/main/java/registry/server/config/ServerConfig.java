@@ -1,5 +1,7 @@
 package registry.server.config;
 
+import registry.rpc.BodyLimits;
+
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.Function;

@@ -1,4 +1,7 @@
 package registry.server.dedup;
+import registry.rpc.CurrentWrite;
+
+import registry.rpc.RequestId;
 
 import registry.server.state.Op;
 import registry.server.state.Tx;
@@ -9,6 +12,12 @@ import registry.server.state.Tx;
  * @param part which of the commands of that write
  */
 public record DedupOp(RequestId id, int part, Op op) implements Op {
+    /** Returns the command with the current write's request ID, or unchanged if there is none. */
+    public static Op wrap(Op op) {
+        RequestId id = CurrentWrite.id();
+        return id == null ? op : new DedupOp(id, CurrentWrite.nextPart(), op);
+    }
+
     @Override
     public Object apply(Tx tx) {
         return DedupTable.apply(tx, this);

@@ -1,5 +1,7 @@
 package registry.server.dedup;
 
+import registry.rpc.RequestId;
+
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -18,7 +20,7 @@ import registry.server.state.Tx;
  * <p>The table is bounded:
  *
  * <ul>
- *   <li>A client waits for at most {@link #WINDOW} writes. Older results are removed.
+ *   <li>A client waits for at most {@link RequestId#WINDOW} writes. Older results are removed.
  *   <li>Beyond {@link #MAX_CLIENT_BYTES} for one client, new results keep only their outcome.
  *   <li>Beyond {@link #MAX_LARGE_CLIENTS_BYTES}, older results keep only their outcome. If that is
  *       not enough, writes that need more space fail with {@code OVERLOADED}.
@@ -26,9 +28,6 @@ import registry.server.state.Tx;
  * </ul>
  */
 public final class DedupTable {
-    /** How far a client's numbers may run ahead of the oldest that it waits for. */
-    public static final int WINDOW = 1024;
-
     /** The results by client. Snapshots that users save do not contain this table. */
     public static final TableDef<ClientAnswers> CLIENTS =
             TableDef.of("once-clients", ClientAnswers.class, ClientAnswers::id, List.of());
@@ -59,8 +58,8 @@ public final class DedupTable {
     /** Returns the command's result. A rejection is returned, not thrown, because it is stored. */
     static Object apply(Tx tx, DedupOp once) {
         RequestId id = once.id();
-        if (id.oldest() < 0 || id.number() < id.oldest() || id.number() - id.oldest() >= WINDOW) {
-            throw ApiException.refused("this client waits for more than %d writes", WINDOW);
+        if (id.oldest() < 0 || id.number() < id.oldest() || id.number() - id.oldest() >= RequestId.WINDOW) {
+            throw ApiException.refused("this client waits for more than %d writes", RequestId.WINDOW);
         }
         ClientAnswers known = tx.get(CLIENTS, id.client());
         ClientAnswers client =

@@ -1,7 +1,7 @@
 package registry.server.dedup;
 
 import registry.api.ApiException;
-import registry.api.os.Strings;
+import registry.api.json.Strings;
 import registry.server.state.Op;
 import registry.server.state.Tx;
 

@@ -1,5 +1,8 @@
 package registry.server.dedup;
 
+import registry.rpc.CurrentWrite;
+import registry.rpc.RequestId;
+
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import registry.api.ApiException;

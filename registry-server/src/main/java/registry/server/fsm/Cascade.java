@@ -5,11 +5,11 @@ import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.server.catalog.CatalogTable;
 import registry.server.kv.KvChanges;
-import registry.server.query.QueryTable;
+import registry.server.preparedquery.QueryTable;
 import registry.server.session.LiveSession;
 import registry.server.session.SessionTable;
 import registry.server.state.Tx;
-import registry.server.token.AclTables;
+import registry.server.acl.AclTables;
 
 /**
  * What a command brings about beyond its own rows, in the same step: with a node or a check go the

@@ -3,9 +3,9 @@ package registry.server.fsm;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import registry.api.json.Json;
-import registry.api.os.Bytes;
+import registry.common.util.Bytes;
 import registry.server.dedup.DedupOp;
-import registry.server.dedup.RequestId;
+import registry.rpc.RequestId;
 import registry.server.state.Op;
 
 /**

@@ -11,14 +11,14 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
-import registry.api.os.HeapUse;
+import registry.common.os.HeapUse;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.HistoryTable;
 import registry.server.dedup.DedupTable;
 import registry.server.kv.KvOp;
 import registry.server.kv.KvTable;
-import registry.server.operator.AutopilotTable;
-import registry.server.query.QueryTable;
+import registry.server.autopilot.AutopilotTable;
+import registry.server.preparedquery.QueryTable;
 import registry.server.raft.StateMachine;
 import registry.server.session.SessionTable;
 import registry.server.snapshot.RestoreTable;
@@ -28,8 +28,8 @@ import registry.server.state.StateCodec;
 import registry.server.state.StateStore;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
-import registry.server.token.AclCopies;
-import registry.server.token.AclTables;
+import registry.server.acl.AclCopies;
+import registry.server.acl.AclTables;
 
 /**
  * Applies commands one by one to the state. It uses neither a clock nor random numbers: the same

@@ -1,11 +1,12 @@
 package registry.server.fsm;
+import registry.server.dedup.DedupOp;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.function.LongSupplier;
 import registry.api.ApiException;
-import registry.server.dedup.CurrentWrite;
+import registry.rpc.CurrentWrite;
 import registry.server.raft.Consensus;
 import registry.server.raft.WriteTimeout;
 import registry.server.rpc.Proposer;
@@ -26,7 +27,7 @@ public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
         // Only a later command can observe a lock-delay, so it is enough to start it just before
         // the next one. If this proposal fails, the delay stays pending and the key stays blocked.
         fsm.startLockDelays().ifPresent(this::append);
-        return await(append(CurrentWrite.mark(wanted)));
+        return await(append(DedupOp.wrap(wanted)));
     }
 
     private CompletableFuture<Object> append(Op op) {

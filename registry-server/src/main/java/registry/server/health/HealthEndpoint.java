@@ -19,9 +19,9 @@ import registry.server.catalog.IndexKeys;
 import registry.server.catalog.Selection;
 import registry.server.filter.Filter;
 import registry.server.rpc.ReadPlan;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
-import registry.server.rpc.Trait;
+import registry.rpc.Trait;
 import registry.server.state.State;
 
 /** The questions about checks and healthy instances. Source: Consul 1.9.8 */

@@ -12,7 +12,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.HealthCheck;
 import registry.api.Node;
-import registry.api.os.LogLimit;
+import registry.common.limit.LogLimit;
 import registry.server.catalog.CatalogTable;
 import registry.server.leader.Members.Peer;
 import registry.server.raft.Consensus;
@@ -20,7 +20,7 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.StateStore;
 import registry.server.state.StateView;
-import registry.server.token.AclTables;
+import registry.server.acl.AclTables;
 
 /**
  * The gossip members as they apply to this cluster's catalog. Gossip can contain members of other

@@ -8,10 +8,10 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.KvPair;
 import registry.api.json.Json;
-import registry.api.os.HeapUse;
+import registry.common.os.HeapUse;
 import registry.server.catalog.CatalogTable;
 import registry.server.kv.KvTable;
-import registry.server.query.QueryTable;
+import registry.server.preparedquery.QueryTable;
 import registry.server.raft.Consensus;
 import registry.server.rpc.Proposer;
 import registry.server.session.LiveSession;
@@ -22,7 +22,7 @@ import registry.server.state.State;
 import registry.server.state.StateStore;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
-import registry.server.token.AclTables;
+import registry.server.acl.AclTables;
 
 /**
  * Refuses, on the leader, what makes the state grow while three quarters of the heap of a voter are

@@ -16,9 +16,9 @@ import registry.server.session.SessionTimers;
 import registry.server.snapshot.RestoreOp;
 import registry.server.snapshot.RestoreTable;
 import registry.server.state.StateStore;
-import registry.server.token.AclOp;
-import registry.server.token.AclRequests;
-import registry.server.token.AclTables;
+import registry.server.acl.AclOp;
+import registry.server.acl.AclRequests;
+import registry.server.acl.AclTables;
 
 /**
  * Duties of the leader that look for one kind of due work, and say when they are to look again.

@@ -5,17 +5,17 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.Node;
-import registry.api.os.BoundedCache;
-import registry.api.os.Strings;
+import registry.common.util.BoundedCache;
+import registry.api.json.Strings;
 import registry.server.catalog.CatalogTable;
 import registry.server.rpc.Proposer;
 import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.StateStore;
-import registry.server.token.AclOp;
-import registry.server.token.AclTables;
-import registry.server.token.NodeToken;
-import registry.server.token.Tokens;
+import registry.server.acl.AclOp;
+import registry.server.acl.AclTables;
+import registry.server.acl.NodeToken;
+import registry.server.acl.Tokens;
 
 /**
  * Binds each node to the first token that its agent announces in gossip. Another one gives no

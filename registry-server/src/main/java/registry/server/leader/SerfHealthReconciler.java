@@ -30,8 +30,8 @@ import registry.server.catalog.SerfHealth;
 import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.StateStore;
-import registry.server.token.AclTables;
-import registry.server.token.Tokens;
+import registry.server.acl.AclTables;
+import registry.server.acl.Tokens;
 
 /**
  * Keeps the catalogue in step with gossip: members that live have a node with a passing serfHealth,

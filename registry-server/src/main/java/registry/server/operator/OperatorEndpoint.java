@@ -1,5 +1,10 @@
 package registry.server.operator;
 
+import registry.server.autopilot.Autopilot;
+import registry.server.autopilot.AutopilotTable;
+import registry.server.autopilot.RaftServers;
+import registry.server.autopilot.ServersHealth;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -11,20 +16,20 @@ import java.util.Map;
 import registry.api.ApiException;
 import registry.api.AutopilotConfig;
 import registry.api.json.Json;
-import registry.server.acl.Access;
-import registry.server.acl.Authorizer;
-import registry.server.acl.Resource;
-import registry.server.acl.Right;
+import registry.server.acl.policy.Access;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Resource;
+import registry.server.acl.policy.Right;
 import registry.server.catalog.CatalogTable;
-import registry.server.compat.GoBody;
+import registry.api.compat.GoBody;
 import registry.server.health.UiEndpoint;
 import registry.server.leader.Members;
-import registry.server.operator.RaftServers.RaftServer;
-import registry.server.operator.ServersHealth.ServerHealth;
+import registry.server.autopilot.RaftServers.RaftServer;
+import registry.server.autopilot.ServersHealth.ServerHealth;
 import registry.server.raft.Consensus;
-import registry.server.rpc.Answer;
+import registry.rpc.Answer;
 import registry.server.rpc.Proposer;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
 import registry.server.state.State;
 

@@ -1,4 +1,5 @@
 package registry.server.raft;
+import registry.rpc.Freshness;
 
 import java.util.List;
 import java.util.Map;
@@ -13,7 +14,7 @@ import registry.api.AutopilotConfig;
  */
 public interface Consensus extends AutoCloseable {
     /** The {@link #lastContactMillis} of a server that has not caught up since it started. */
-    long NEVER = Long.MAX_VALUE;
+    long NEVER = Freshness.NEVER;
 
     /**
      * A voter or learner. {@code id} is its node ID, or its Raft ID while no gossip member is known

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import registry.api.os.SignalHandler;
+import registry.common.os.SignalHandler;
 import registry.server.config.ServerConfig;
 
 /** How the engine is set up. */

@@ -6,7 +6,7 @@ import com.alipay.sofa.jraft.storage.RaftMetaStorage;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.TimeUnit;
-import registry.api.os.Bytes;
+import registry.common.util.Bytes;
 import registry.server.storage.NodeStore;
 
 /**

@@ -30,7 +30,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.server.config.ServerConfig;
-import registry.server.transport.Transport;
+import registry.rpc.transport.Transport;
 
 /**
  * Consensus by SOFAJRaft on the node's own store. Peers are identified by Raft ID; see {@link

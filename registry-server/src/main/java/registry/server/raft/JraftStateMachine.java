@@ -16,7 +16,7 @@ import java.util.function.BiConsumer;
 import java.util.function.IntSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.api.os.Bytes;
+import registry.common.util.Bytes;
 
 /**
  * Passes committed commands to the {@link StateMachine} on the engine's thread for it. A failure of

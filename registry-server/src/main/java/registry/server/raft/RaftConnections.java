@@ -39,12 +39,12 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import registry.api.os.Bytes;
-import registry.server.encryption.Admission.Role;
-import registry.server.transport.PeerConnection;
-import registry.server.transport.PeerDialer;
-import registry.server.transport.Protocol;
-import registry.server.transport.Transport;
+import registry.common.util.Bytes;
+import registry.rpc.encryption.Admission.Role;
+import registry.rpc.transport.PeerConnection;
+import registry.rpc.transport.PeerDialer;
+import registry.rpc.transport.Protocol;
+import registry.rpc.transport.Transport;
 
 /**
  * Sends and receives the Raft messages of one server: one outgoing connection to each peer for this

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksDBException;
-import registry.api.os.Bytes;
+import registry.common.util.Bytes;
 import registry.server.storage.DamagedDatabaseException;
 import registry.server.storage.NodeStore;
 

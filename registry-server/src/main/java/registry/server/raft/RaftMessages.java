@@ -5,7 +5,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import java.util.Arrays;
 import java.util.List;
-import registry.api.os.Bytes;
+import registry.common.util.Bytes;
 
 /** The engine's messages and their numbers on the wire. */
 final class RaftMessages {

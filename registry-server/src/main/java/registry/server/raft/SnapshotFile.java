@@ -20,7 +20,7 @@ import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
 import java.util.zip.CheckedOutputStream;
 import org.apache.commons.io.input.BoundedInputStream;
-import registry.api.os.Bytes;
+import registry.common.util.Bytes;
 
 /**
  * One snapshot in one file: magic, length of the metadata, the metadata (last index, members), the

@@ -23,8 +23,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.api.os.DurableFiles;
-import registry.api.os.PrivateFiles;
+import registry.common.os.DurableFiles;
+import registry.common.os.PrivateFiles;
 import registry.server.storage.DamagedDatabaseException;
 
 /**

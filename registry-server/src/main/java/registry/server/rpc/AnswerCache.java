@@ -1,10 +1,14 @@
 package registry.server.rpc;
 
+import registry.rpc.Answer;
+import registry.rpc.Content;
+import registry.rpc.ServerRequest;
+
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import registry.api.os.BoundedCache;
-import registry.server.acl.Rules;
+import registry.common.util.BoundedCache;
+import registry.server.acl.policy.Rules;
 
 /**
  * Caches responses by request and by the caller's ACL rules. An entry is valid while the index of

@@ -1,5 +1,11 @@
 package registry.server.rpc;
 
+import registry.rpc.Answer;
+import registry.rpc.Consistency;
+import registry.rpc.Content;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Set;
@@ -12,9 +18,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
-import registry.server.acl.Authorizer;
-import registry.server.acl.Rules;
-import registry.server.acl.TokenResolver;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Rules;
+import registry.server.acl.policy.TokenResolver;
 import registry.server.raft.Consensus;
 import registry.server.state.State;
 import registry.server.state.StateStore;

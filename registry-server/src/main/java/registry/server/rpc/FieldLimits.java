@@ -1,5 +1,7 @@
 package registry.server.rpc;
 
+import registry.rpc.RequestLimits;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import java.lang.reflect.Method;
 import java.lang.reflect.RecordComponent;
@@ -13,7 +15,7 @@ import registry.api.ApiException;
 import registry.api.CatalogDeregistration;
 import registry.api.KvWrite;
 import registry.api.Txn;
-import registry.api.compat.GoNames;
+import registry.api.json.GoNames;
 
 /**
  * The limits on data that a new request stores. The check visits every field of a record by

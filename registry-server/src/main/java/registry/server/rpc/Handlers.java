@@ -1,12 +1,17 @@
 package registry.server.rpc;
 
+import registry.rpc.Answer;
+import registry.rpc.RequestLimits;
+import registry.rpc.ServerRequest;
+import registry.rpc.Trait;
+
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import registry.api.ApiException;
-import registry.server.acl.Authorizer;
+import registry.server.acl.policy.Authorizer;
 import registry.server.state.State;
 
 /** What a server answers: the functions of its endpoints, by the {@link ServerRoute#name}. */

@@ -1,6 +1,8 @@
 package registry.server.rpc;
 
-import registry.server.acl.Authorizer;
+import registry.rpc.ServerRequest;
+
+import registry.server.acl.policy.Authorizer;
 import registry.server.state.State;
 
 /** Access control for reads. */

@@ -1,10 +1,13 @@
 package registry.server.rpc;
 
+import registry.rpc.Answer;
+import registry.rpc.ServerRequest;
+
 import java.util.List;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
-import registry.api.os.Bytes;
-import registry.server.acl.Authorizer;
+import registry.common.util.Bytes;
+import registry.server.acl.policy.Authorizer;
 import registry.server.state.State;
 
 /**

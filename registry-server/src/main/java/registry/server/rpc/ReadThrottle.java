@@ -1,5 +1,7 @@
 package registry.server.rpc;
 
+import registry.rpc.ServerRequest;
+
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
@@ -9,7 +11,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
-import registry.api.os.ClientLimit;
+import registry.common.limit.ClientLimit;
 
 /**
  * Keeps expensive reads from delaying other requests.

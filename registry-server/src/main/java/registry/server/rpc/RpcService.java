@@ -1,5 +1,15 @@
 package registry.server.rpc;
 
+import registry.rpc.Answer;
+import registry.rpc.Content;
+import registry.rpc.Datacenters;
+import registry.rpc.PieceWriter;
+import registry.rpc.RemoteServer;
+import registry.rpc.Router;
+import registry.rpc.RpcCodec;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+
 import java.nio.BufferUnderflowException;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -15,12 +25,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.api.Member;
-import registry.api.os.ClientLimit;
-import registry.api.os.FairScheduler;
-import registry.server.dedup.CurrentWrite;
-import registry.server.encryption.Admission.Role;
-import registry.server.transport.PeerConnection;
-import registry.server.transport.Protocol;
+import registry.common.limit.ClientLimit;
+import registry.common.limit.FairScheduler;
+import registry.rpc.CurrentWrite;
+import registry.rpc.encryption.Admission.Role;
+import registry.rpc.transport.PeerConnection;
+import registry.rpc.transport.Protocol;
 
 /**
  * Answers requests of agents and other servers. Each read that waits has a virtual thread, which is

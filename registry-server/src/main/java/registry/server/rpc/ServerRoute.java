@@ -1,13 +1,17 @@
 package registry.server.rpc;
 
+import registry.rpc.Answer;
+import registry.rpc.ServerRequest;
+import registry.rpc.Trait;
+
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
-import registry.server.acl.Authorizer;
-import registry.server.acl.Right;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Right;
 import registry.server.state.State;
 
 /**

@@ -1,5 +1,14 @@
 package registry.server.rpc;
 
+import registry.rpc.Answer;
+import registry.rpc.Datacenters;
+import registry.rpc.Freshness;
+import registry.rpc.RemoteServer;
+import registry.rpc.Router;
+import registry.rpc.RpcTarget;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;
@@ -10,10 +19,10 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.Member;
-import registry.api.net.IpText;
-import registry.server.transport.PeerDialer;
-import registry.server.transport.Protocol;
-import registry.server.transport.Transport;
+import registry.common.net.IpText;
+import registry.rpc.transport.PeerDialer;
+import registry.rpc.transport.Protocol;
+import registry.rpc.transport.Transport;
 
 /**
  * Routes the requests of this process and of client agents on a server.
@@ -244,7 +253,7 @@ public final class ServerRpc extends Router {
     }
 
     @Override
-    Answer read(ServerRequest request, int holdMillis) throws InterruptedException {
+    public Answer read(ServerRequest request, int holdMillis) throws InterruptedException {
         if (!request.datacenter().isEmpty()) {
             Router there = datacenters.in(request.datacenter());
             return there.read(request.in(""), holdMillis);

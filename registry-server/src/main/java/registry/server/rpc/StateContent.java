@@ -1,5 +1,7 @@
 package registry.server.rpc;
 
+import registry.rpc.Content;
+
 import java.io.BufferedOutputStream;
 import java.io.FilterOutputStream;
 import java.io.IOException;

@@ -6,7 +6,7 @@ import java.util.UUID;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
-import registry.server.rpc.ServerClient;
+import registry.rpc.ServerClient;
 
 /** Takes an archive to the servers, piece by piece, and has it replace their state. */
 public final class Restore {

@@ -19,7 +19,7 @@ import java.util.zip.GZIPOutputStream;
 import java.util.zip.ZipException;
 import org.apache.commons.io.function.IOBiFunction;
 import registry.api.json.Json;
-import registry.api.os.Sha256;
+import registry.common.util.Sha256;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
 import registry.server.state.TableDef;

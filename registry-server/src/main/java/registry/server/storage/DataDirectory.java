@@ -16,8 +16,8 @@ import java.time.format.DateTimeFormatter;
 import java.util.List;
 import org.apache.commons.io.IOUtils;
 import org.jspecify.annotations.Nullable;
-import registry.api.os.DurableFiles;
-import registry.api.os.PrivateFiles;
+import registry.common.os.DurableFiles;
+import registry.common.os.PrivateFiles;
 
 /**
  * A node's data directory: held by one process at a time, of a layout that this program reads, and

@@ -35,9 +35,9 @@ import org.rocksdb.Status;
 import org.rocksdb.WALRecoveryMode;
 import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
-import registry.api.os.Bytes;
-import registry.api.os.DiskIo;
-import registry.api.os.NonBlockingOutput;
+import registry.common.util.Bytes;
+import registry.common.os.DiskIo;
+import registry.common.os.NonBlockingOutput;
 
 /**
  * The one RocksDB of a node, with a column family per owner. A batch over several families is

@@ -19,9 +19,9 @@ import org.apache.commons.io.IOUtils;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.api.os.Bytes;
-import registry.api.os.DurableFiles;
-import registry.api.os.PrivateFiles;
+import registry.common.util.Bytes;
+import registry.common.os.DurableFiles;
+import registry.common.os.PrivateFiles;
 
 /**
  * Copies of the few rows that no other node has, in a file beside the database, so that damage to

@@ -13,7 +13,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.server.TestServer;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.ServerRequest;
 
 class CatalogEndpointTest {
     private static final String ID = "40e4a748-2192-161a-0510-9bf59fe950b5";

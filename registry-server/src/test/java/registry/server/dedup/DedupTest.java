@@ -1,5 +1,8 @@
 package registry.server.dedup;
 
+import registry.rpc.CurrentWrite;
+import registry.rpc.RequestId;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -86,8 +89,8 @@ class DedupTest {
     /** Each answer that is waited for is stored on all servers. */
     @Test
     void whoWaitsForAllAnswersIsRefused() {
-        assertThat(apply(id(DedupTable.WINDOW, 1), 0, new Add("a"))).isEqualTo("0");
-        assertThatThrownBy(() -> apply(id(DedupTable.WINDOW + 1, 1), 0, new Add("b")))
+        assertThat(apply(id(RequestId.WINDOW, 1), 0, new Add("a"))).isEqualTo("0");
+        assertThatThrownBy(() -> apply(id(RequestId.WINDOW + 1, 1), 0, new Add("b")))
                 .hasMessageContaining("waits for more than 1024 writes");
     }
 
@@ -153,7 +156,7 @@ class DedupTest {
     @Test
     void fullTableRejectsWritesInsteadOfForgettingActiveClients() {
         List<ClientAnswers.Done> window =
-                LongStream.rangeClosed(1, DedupTable.WINDOW)
+                LongStream.rangeClosed(1, RequestId.WINDOW)
                         .mapToObj(
                                 number -> new ClientAnswers.Done(number, 0, StoredResult.of(true)))
                         .toList();
@@ -166,7 +169,7 @@ class DedupTest {
 
         assertThatThrownBy(
                         () -> {
-                            for (int number = 1; number <= DedupTable.WINDOW; number++) {
+                            for (int number = 1; number <= RequestId.WINDOW; number++) {
                                 apply(new RequestId("another", number, 1), 0, _ -> true);
                             }
                         })
@@ -226,13 +229,13 @@ class DedupTest {
     @Test
     void onlyTheWorkOfAWriteIsMarked() {
         Op op = new Add("a");
-        assertThat(CurrentWrite.mark(op)).isSameAs(op);
+        assertThat(DedupOp.wrap(op)).isSameAs(op);
         var marked = new ArrayList<Op>();
         CurrentWrite.as(
                 id(3, 1),
                 () -> {
-                    marked.add(CurrentWrite.mark(op));
-                    marked.add(CurrentWrite.mark(op));
+                    marked.add(DedupOp.wrap(op));
+                    marked.add(DedupOp.wrap(op));
                     return CurrentWrite.id();
                 });
         assertThat(marked)

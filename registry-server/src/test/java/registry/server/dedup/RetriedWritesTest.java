@@ -1,5 +1,8 @@
 package registry.server.dedup;
 
+import registry.rpc.CurrentWrite;
+import registry.rpc.RequestId;
+
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -16,11 +19,11 @@ import registry.api.ApiException;
 import registry.api.KvWrite;
 import registry.api.json.Json;
 import registry.server.TestServer;
-import registry.server.acl.DefaultPolicy;
+import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
-import registry.server.rpc.Answer;
-import registry.server.rpc.CurrentToken;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Answer;
+import registry.rpc.CurrentToken;
+import registry.rpc.ServerRequest;
 
 /** Sends a write to a server twice with the same request ID, in both orders of arrival. */
 class RetriedWritesTest {

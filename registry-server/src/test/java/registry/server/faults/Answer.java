@@ -6,8 +6,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.util.Map;
 import registry.api.json.Json;
-import registry.server.rpc.Consistency;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Consistency;
+import registry.rpc.ServerRequest;
 
 /**
  * What a server said of a key.

@@ -19,7 +19,7 @@ import registry.api.ApiException;
 import registry.api.AutopilotConfig;
 import registry.api.KvWrite;
 import registry.server.config.AclConfig;
-import registry.server.config.BodyLimits;
+import registry.rpc.BodyLimits;
 import registry.server.config.ServerConfig;
 import registry.server.faults.FaultyNetwork.Weather;
 import registry.server.leader.Members.State;

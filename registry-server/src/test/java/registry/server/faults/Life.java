@@ -13,8 +13,8 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import registry.api.KvWrite;
-import registry.api.os.HeapUse;
-import registry.server.cluster.ClusterConsensus;
+import registry.common.os.HeapUse;
+import registry.server.autopilot.ClusterConsensus;
 import registry.server.config.ServerConfig;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
@@ -28,12 +28,12 @@ import registry.server.raft.RaftListener;
 import registry.server.raft.StateMachine;
 import registry.server.rpc.BlockingReads;
 import registry.server.rpc.OpenAccess;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.ServerRequest;
 import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
 import registry.server.storage.NodeStore;
 import registry.server.storage.TornStore;
-import registry.server.transport.Transport;
+import registry.rpc.transport.Transport;
 
 /**
  * A server from its start to its death: the parts that {@code Server} wires, with the key-value
@@ -113,7 +113,7 @@ final class Life implements AutoCloseable {
         return consensus.readIndex();
     }
 
-    registry.server.rpc.Answer read(ServerRequest request) throws InterruptedException {
+    registry.rpc.Answer read(ServerRequest request) throws InterruptedException {
         return blockingReads.read(request);
     }
 

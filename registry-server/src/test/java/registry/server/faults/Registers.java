@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.ApiException.Kind;
 import registry.api.KvWrite;
-import registry.server.rpc.Consistency;
+import registry.rpc.Consistency;
 
 /**
  * Clients that write, swap and read a few keys through whichever server takes it. Each value is

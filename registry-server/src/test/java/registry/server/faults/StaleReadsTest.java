@@ -18,9 +18,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.server.faults.FaultCluster.Node;
-import registry.server.rpc.Answer;
-import registry.server.rpc.Consistency;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Answer;
+import registry.rpc.Consistency;
+import registry.rpc.ServerRequest;
 
 /** A stale read never understates the age of its data. */
 @Execution(ExecutionMode.CONCURRENT)

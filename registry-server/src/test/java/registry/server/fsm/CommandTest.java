@@ -9,7 +9,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import registry.api.KvWrite;
 import registry.api.json.Json;
 import registry.server.dedup.DedupOp;
-import registry.server.dedup.RequestId;
+import registry.rpc.RequestId;
 import registry.server.kv.KvOp;
 import registry.server.state.Op;
 

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import registry.api.ApiException;
 import registry.api.CatalogRegistration;
 import registry.api.KvWrite;
-import registry.api.os.HeapUse;
+import registry.common.os.HeapUse;
 import registry.server.catalog.CatalogOp;
 import registry.server.kv.KvOp;
 import registry.server.state.Op;

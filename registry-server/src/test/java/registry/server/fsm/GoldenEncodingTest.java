@@ -16,14 +16,14 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
 import registry.server.dedup.DedupOp;
-import registry.server.dedup.RequestId;
+import registry.rpc.RequestId;
 import registry.server.session.SessionOp;
 import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
 import registry.server.state.Tx;
-import registry.server.token.AclTables;
-import registry.server.token.NodeToken;
+import registry.server.acl.AclTables;
+import registry.server.acl.NodeToken;
 
 /**
  * Pins the encoding of every command and every table row. The names of record components and enum

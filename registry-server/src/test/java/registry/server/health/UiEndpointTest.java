@@ -6,7 +6,7 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import registry.server.TestServer;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.ServerRequest;
 
 class UiEndpointTest {
     @AutoClose private final TestServer test = new TestServer();

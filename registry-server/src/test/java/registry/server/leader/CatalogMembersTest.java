@@ -11,7 +11,7 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import registry.server.TestServer;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.ServerRequest;
 
 /** Checks what the catalog and the health summary make of the members of another cluster. */
 class CatalogMembersTest {

@@ -15,7 +15,7 @@ import registry.api.KvWrite;
 import registry.api.Session;
 import registry.api.Txn;
 import registry.api.json.Json;
-import registry.api.os.HeapUse;
+import registry.common.os.HeapUse;
 import registry.server.catalog.CatalogOp;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;

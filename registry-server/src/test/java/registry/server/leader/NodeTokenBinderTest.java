@@ -20,16 +20,16 @@ import org.junit.jupiter.params.provider.EnumSource;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.server.TestServer;
-import registry.server.acl.Authorizer;
-import registry.server.acl.DefaultPolicy;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.DefaultPolicy;
 import registry.server.catalog.CatalogTable;
 import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
-import registry.server.rpc.CurrentToken;
+import registry.rpc.CurrentToken;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
-import registry.server.token.AclTables;
-import registry.server.token.Tokens;
+import registry.server.acl.AclTables;
+import registry.server.acl.Tokens;
 
 /** Agents that write their node with the secrets that they announce in gossip. */
 class NodeTokenBinderTest {

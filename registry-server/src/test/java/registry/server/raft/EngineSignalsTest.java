@@ -3,7 +3,7 @@ package registry.server.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
-import registry.api.os.SignalHandler;
+import registry.common.os.SignalHandler;
 
 class EngineSignalsTest {
     /**

@@ -33,7 +33,7 @@ import org.rocksdb.RocksDBException;
 import registry.api.ApiException;
 import registry.server.config.ServerConfig;
 import registry.server.storage.TornStore;
-import registry.server.transport.Transport;
+import registry.rpc.transport.Transport;
 
 /** Three servers in one process, over real connections and real stores. */
 @Execution(ExecutionMode.CONCURRENT)

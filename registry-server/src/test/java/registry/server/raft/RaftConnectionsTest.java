@@ -29,12 +29,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.server.config.ServerConfig;
-import registry.server.encryption.Admission.Role;
+import registry.rpc.encryption.Admission.Role;
 import registry.server.storage.NodeStore;
-import registry.server.transport.PeerConnection;
-import registry.server.transport.PeerDialer;
-import registry.server.transport.Protocol;
-import registry.server.transport.Transport;
+import registry.rpc.transport.PeerConnection;
+import registry.rpc.transport.PeerDialer;
+import registry.rpc.transport.Protocol;
+import registry.rpc.transport.Transport;
 
 /** A peer that takes every message and answers none. */
 class RaftConnectionsTest {

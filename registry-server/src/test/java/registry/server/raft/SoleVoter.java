@@ -6,7 +6,7 @@ import java.util.UUID;
 import java.util.function.BiConsumer;
 import registry.server.config.ServerConfig;
 import registry.server.storage.NodeStore;
-import registry.server.transport.Transport;
+import registry.rpc.transport.Transport;
 
 /** Consensus of one server alone. */
 public final class SoleVoter {

@@ -9,7 +9,7 @@ import java.time.Duration;
 import java.util.List;
 import registry.api.AutopilotConfig;
 import registry.server.config.AclConfig;
-import registry.server.config.BodyLimits;
+import registry.rpc.BodyLimits;
 import registry.server.config.ServerConfig;
 import registry.server.storage.NodeStore;
 

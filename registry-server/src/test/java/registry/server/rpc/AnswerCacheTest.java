@@ -1,5 +1,8 @@
 package registry.server.rpc;
 
+import registry.rpc.Answer;
+import registry.rpc.ServerRequest;
+
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;

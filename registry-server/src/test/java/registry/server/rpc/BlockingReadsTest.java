@@ -1,5 +1,9 @@
 package registry.server.rpc;
 
+import registry.rpc.Answer;
+import registry.rpc.Consistency;
+import registry.rpc.ServerRequest;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -12,7 +16,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
-import registry.api.os.HeapUse;
+import registry.common.os.HeapUse;
 import registry.server.TestServer;
 import registry.server.fsm.Fsm;
 import registry.server.raft.LocalConsensus;

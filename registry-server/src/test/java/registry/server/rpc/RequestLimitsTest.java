@@ -1,5 +1,12 @@
 package registry.server.rpc;
 
+import registry.rpc.Answer;
+import registry.rpc.Attempts;
+import registry.rpc.CurrentToken;
+import registry.rpc.Datacenters;
+import registry.rpc.RemoteServer;
+import registry.rpc.ServerRequest;
+
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -32,7 +39,7 @@ import registry.api.HealthCheck;
 import registry.api.KvWrite;
 import registry.api.json.Json;
 import registry.server.TestServer;
-import registry.server.acl.DefaultPolicy;
+import registry.server.acl.policy.DefaultPolicy;
 import registry.server.catalog.CatalogOp;
 import registry.server.catalog.CatalogTable;
 import registry.server.config.AclConfig;
@@ -44,8 +51,8 @@ import registry.server.snapshot.SnapshotEndpoint;
 import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
-import registry.server.transport.PeerDialer;
-import registry.server.transport.Transport;
+import registry.rpc.transport.PeerDialer;
+import registry.rpc.transport.Transport;
 
 /** Sends requests straight to the RPC port, as a peer that skips the agent's validation would. */
 class RequestLimitsTest {

@@ -1,5 +1,10 @@
 package registry.server.rpc;
 
+import registry.rpc.Answer;
+import registry.rpc.RemoteServer;
+import registry.rpc.RpcCodec;
+import registry.rpc.ServerRequest;
+
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.ByteArrayInputStream;
@@ -14,11 +19,11 @@ import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.server.Corpus;
 import registry.server.TestServer;
-import registry.server.acl.DefaultPolicy;
+import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
-import registry.server.token.AclRequests;
+import registry.server.acl.AclRequests;
 
 /**
  * Fuzzes the RPC messages of port 8300. A request that can be decoded is sent to a server, which

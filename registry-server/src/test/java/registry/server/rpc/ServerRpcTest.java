@@ -1,5 +1,15 @@
 package registry.server.rpc;
 
+import registry.rpc.Answer;
+import registry.rpc.Attempts;
+import registry.rpc.Consistency;
+import registry.rpc.CurrentToken;
+import registry.rpc.Datacenters;
+import registry.rpc.RemoteServer;
+import registry.rpc.RpcTarget;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -29,17 +39,17 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.api.ApiException;
 import registry.api.KvWrite;
 import registry.api.json.Json;
-import registry.api.net.IpText;
-import registry.api.os.ClientLimit;
+import registry.common.net.IpText;
+import registry.common.limit.ClientLimit;
 import registry.server.TestServer;
-import registry.server.acl.DefaultPolicy;
+import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
-import registry.server.dedup.CurrentWrite;
-import registry.server.dedup.RequestId;
-import registry.server.transport.PeerConnection;
-import registry.server.transport.PeerDialer;
-import registry.server.transport.Transport;
-import registry.server.transport.TransportTls;
+import registry.rpc.CurrentWrite;
+import registry.rpc.RequestId;
+import registry.rpc.transport.PeerConnection;
+import registry.rpc.transport.PeerDialer;
+import registry.rpc.transport.Transport;
+import registry.rpc.transport.TransportTls;
 
 /** One server that leads, one that only knows who does, and an asker, over real links. */
 class ServerRpcTest {

@@ -26,8 +26,8 @@ import registry.server.RandomWrites;
 import registry.server.TestServer;
 import registry.server.fsm.Fsm;
 import registry.server.leader.Members;
-import registry.server.rpc.Answer;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.Answer;
+import registry.rpc.ServerRequest;
 import registry.server.state.TableDef;
 
 /** What was saved comes back, all or nothing, and nobody sees an index fall. */

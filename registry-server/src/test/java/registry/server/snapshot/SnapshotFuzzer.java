@@ -13,7 +13,7 @@ import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
-import registry.server.token.AclRequests;
+import registry.server.acl.AclRequests;
 
 /**
  * Fuzzes the state in a Raft snapshot and the archive of {@code snapshot restore}. Input must be

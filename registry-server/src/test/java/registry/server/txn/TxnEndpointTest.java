@@ -16,7 +16,7 @@ import registry.api.TxnResult;
 import registry.api.TxnResult.Failure;
 import registry.api.json.Json;
 import registry.server.TestServer;
-import registry.server.rpc.ServerRequest;
+import registry.rpc.ServerRequest;
 
 class TxnEndpointTest {
     private static final String UNKNOWN = "11111111-2222-3333-4444-555555555555";

@@ -16,12 +16,12 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
-import registry.server.encryption.Admission;
-import registry.server.encryption.GossipKey;
-import registry.server.encryption.Handshake;
-import registry.server.encryption.Handshake.Session;
-import registry.server.encryption.Keyring;
-import registry.server.encryption.RefusedException;
+import registry.rpc.encryption.Admission;
+import registry.rpc.encryption.GossipKey;
+import registry.rpc.encryption.Handshake;
+import registry.rpc.encryption.Handshake.Session;
+import registry.rpc.encryption.Keyring;
+import registry.rpc.encryption.RefusedException;
 
 /**
  * A TCP connection between members, encrypted or plain. Writing never blocks: a frozen peer holds

@@ -15,13 +15,13 @@ import org.jgroups.util.DefaultSocketFactory;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.api.os.ConnectionLimit;
-import registry.api.os.LogLimit;
-import registry.api.os.OpenFiles;
-import registry.server.encryption.GossipKey;
-import registry.server.encryption.Handshake;
-import registry.server.encryption.Keyring;
-import registry.server.encryption.RefusedException;
+import registry.common.limit.ConnectionLimit;
+import registry.common.limit.LogLimit;
+import registry.common.os.OpenFiles;
+import registry.rpc.encryption.GossipKey;
+import registry.rpc.encryption.Handshake;
+import registry.rpc.encryption.Keyring;
+import registry.rpc.encryption.RefusedException;
 import registry.server.leader.Members.ProbeResult;
 
 /** Makes the TCP connections of gossip, and ends those that use a key when it is removed. */

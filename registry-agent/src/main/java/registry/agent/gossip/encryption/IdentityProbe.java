@@ -14,9 +14,9 @@ import java.util.Arrays;
 import java.util.List;
 import org.apache.commons.io.IOUtils;
 import org.jspecify.annotations.Nullable;
-import registry.server.encryption.Handshake;
-import registry.server.encryption.Handshake.Session;
-import registry.server.encryption.Keyring;
+import registry.rpc.encryption.Handshake;
+import registry.rpc.encryption.Handshake.Session;
+import registry.rpc.encryption.Keyring;
 import registry.server.leader.Members.ProbeResult;
 
 /**

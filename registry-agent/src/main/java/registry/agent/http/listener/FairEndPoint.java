@@ -13,8 +13,8 @@ import org.eclipse.jetty.io.SocketChannelEndPoint;
 import org.eclipse.jetty.util.thread.Invocable;
 import org.eclipse.jetty.util.thread.Scheduler;
 import org.jspecify.annotations.Nullable;
-import registry.api.os.ClientNetwork;
-import registry.api.os.FairScheduler;
+import registry.common.limit.ClientNetwork;
+import registry.common.limit.FairScheduler;
 
 /**
  * A TCP connection that shares the CPU fairly with the connections of other clients.

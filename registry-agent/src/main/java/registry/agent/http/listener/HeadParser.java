@@ -6,7 +6,7 @@ import org.eclipse.jetty.http.HttpException;
 import org.eclipse.jetty.http.HttpParser;
 import org.eclipse.jetty.http.HttpStatus;
 import org.jspecify.annotations.Nullable;
-import registry.api.os.ClientLimit;
+import registry.common.limit.ClientLimit;
 
 /**
  * Reads the heads of requests. One beyond the usual size counts until the request is answered, so

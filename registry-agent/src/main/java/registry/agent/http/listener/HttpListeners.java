@@ -28,8 +28,8 @@ import org.eclipse.jetty.server.internal.HttpConnection;
 import org.eclipse.jetty.util.VirtualThreads;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
-import registry.api.os.ListenException;
-import registry.api.tls.TlsFiles;
+import registry.common.os.ListenException;
+import registry.common.tls.TlsFiles;
 
 /** The addresses that the HTTP API listens on, with TLS and without. */
 public final class HttpListeners implements AutoCloseable {

@@ -6,8 +6,8 @@ import org.eclipse.jetty.util.ssl.SslContextFactory;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig.Https;
-import registry.api.tls.CipherSuites;
-import registry.api.tls.TlsFiles;
+import registry.common.tls.CipherSuites;
+import registry.common.tls.TlsFiles;
 
 /** The certificate that HTTPS shows, and the authorities that it trusts clients by. */
 final class HttpsCertificates {

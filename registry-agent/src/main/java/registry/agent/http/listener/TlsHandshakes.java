@@ -9,7 +9,7 @@ import org.eclipse.jetty.io.EndPoint;
 import org.eclipse.jetty.io.ssl.SslHandshakeListener;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.api.os.LogLimit;
+import registry.common.limit.LogLimit;
 
 /** Ends TLS handshakes that take too long, and logs those that are refused. */
 final class TlsHandshakes implements Connection.Listener, SslHandshakeListener {

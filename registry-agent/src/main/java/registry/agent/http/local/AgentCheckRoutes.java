@@ -10,11 +10,11 @@ import registry.agent.local.LocalState;
 import registry.agent.local.MaintenanceMode;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
-import registry.server.acl.Authorizer;
-import registry.server.acl.Resource;
-import registry.server.compat.GoBody;
-import registry.server.rpc.Answer;
-import registry.server.rpc.Trait;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Resource;
+import registry.api.compat.GoBody;
+import registry.rpc.Answer;
+import registry.rpc.Trait;
 
 /** {@code /v1/agent/check} and its kin: the checks this agent owns. Source: Consul 1.9.8. */
 record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {

@@ -6,8 +6,8 @@ import registry.agent.http.route.Need;
 import registry.agent.http.route.Request;
 import registry.agent.http.route.RouteTable;
 import registry.agent.metrics.Metrics;
-import registry.server.acl.Resource;
-import registry.server.rpc.Answer;
+import registry.server.acl.policy.Resource;
+import registry.rpc.Answer;
 
 /**
  * {@code /v1/agent/metrics} and {@code /v1/agent/host}: the process and its machine. Source: Consul

@@ -16,12 +16,12 @@ import registry.api.ApiException;
 import registry.api.Member;
 import registry.api.compat.ConsulVersion;
 import registry.api.compat.GoBool;
-import registry.api.net.IpText;
-import registry.server.acl.Authorizer;
-import registry.server.acl.Resource;
-import registry.server.acl.Right;
+import registry.common.net.IpText;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Resource;
+import registry.server.acl.policy.Right;
 import registry.server.filter.Filter;
-import registry.server.rpc.Answer;
+import registry.rpc.Answer;
 
 /** {@code /v1/agent}: the agent itself, its members, its life. Source: Consul 1.9.8. */
 record AgentRoutes(AgentConfig config, Membership membership, AgentControl control) {

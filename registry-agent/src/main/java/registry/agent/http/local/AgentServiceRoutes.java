@@ -30,13 +30,13 @@ import registry.api.HealthCheckDefinition;
 import registry.api.NodeService;
 import registry.api.compat.GoShape;
 import registry.api.json.Json;
-import registry.server.acl.Authorizer;
-import registry.server.acl.Resource;
-import registry.server.acl.Right;
-import registry.server.compat.GoBody;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Resource;
+import registry.server.acl.policy.Right;
+import registry.api.compat.GoBody;
 import registry.server.filter.Filter;
-import registry.server.rpc.Answer;
-import registry.server.rpc.Trait;
+import registry.rpc.Answer;
+import registry.rpc.Trait;
 
 /** {@code /v1/agent/service} and its kin: the services this agent owns. Source: Consul 1.9.8. */
 record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions permissions) {

@@ -12,14 +12,14 @@ import registry.agent.token.AgentTokens;
 import registry.agent.token.TokenUse;
 import registry.api.ApiException;
 import registry.api.json.Json;
-import registry.api.os.DurableFiles;
-import registry.server.acl.Refusals;
-import registry.server.acl.Refusals.Refusal;
-import registry.server.acl.Resource;
-import registry.server.compat.GoBody;
-import registry.server.rpc.Answer;
-import registry.server.rpc.ServerClient;
-import registry.server.rpc.ServerRequest;
+import registry.common.os.DurableFiles;
+import registry.server.acl.policy.Refusals;
+import registry.server.acl.policy.Refusals.Refusal;
+import registry.server.acl.policy.Resource;
+import registry.api.compat.GoBody;
+import registry.rpc.Answer;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
 
 /** This agent's own tokens, and what it has refused to others. Source: Consul 1.9.8 */
 record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {

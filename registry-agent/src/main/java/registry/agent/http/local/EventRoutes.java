@@ -18,12 +18,12 @@ import registry.agent.http.route.RouteTable;
 import registry.agent.local.LocalState;
 import registry.api.AgentService;
 import registry.api.ApiException;
-import registry.server.acl.Authorizer;
-import registry.server.acl.Resource;
-import registry.server.acl.Right;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Resource;
+import registry.server.acl.policy.Right;
 import registry.server.filter.BoundedRegex;
-import registry.server.rpc.Answer;
-import registry.server.rpc.Trait;
+import registry.rpc.Answer;
+import registry.rpc.Trait;
 
 /** {@code /v1/event}: user events, sent to all nodes. Source: Consul 1.9.8. */
 record EventRoutes(AgentConfig config, Membership membership, LocalState local) {

@@ -14,7 +14,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import registry.api.os.TextFiles;
+import registry.common.os.TextFiles;
 
 /**
  * The answer to {@code /v1/agent/host}, read from Linux's /proc. Names are Consul's; unknown values

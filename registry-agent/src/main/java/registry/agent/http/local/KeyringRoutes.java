@@ -14,9 +14,9 @@ import registry.agent.http.route.RouteTable;
 import registry.api.ApiException;
 import registry.api.Member;
 import registry.api.compat.GoBool;
-import registry.server.acl.Resource;
-import registry.server.compat.GoBody;
-import registry.server.rpc.Answer;
+import registry.server.acl.policy.Resource;
+import registry.api.compat.GoBody;
+import registry.rpc.Answer;
 
 /**
  * {@code /v1/operator/keyring}: the keys that gossip is encrypted with. The members of the WAN pool

@@ -4,10 +4,10 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.http.route.Request;
 import registry.agent.local.LocalState;
 import registry.api.HealthCheck;
-import registry.server.acl.Access;
-import registry.server.acl.Authorizer;
-import registry.server.acl.Resource;
-import registry.server.acl.Right;
+import registry.server.acl.policy.Access;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Resource;
+import registry.server.acl.policy.Right;
 
 /**
  * The rights that this agent's services and checks need. A check needs those of its service, or

@@ -5,7 +5,7 @@ import registry.agent.gossip.Membership;
 import registry.agent.http.route.RouteTable;
 import registry.agent.local.LocalState;
 import registry.agent.metrics.Metrics;
-import registry.server.rpc.ServerClient;
+import registry.rpc.ServerClient;
 
 /** All routes that this agent answers itself. */
 public final class LocalRoutes {

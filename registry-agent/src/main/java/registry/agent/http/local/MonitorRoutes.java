@@ -8,9 +8,9 @@ import registry.agent.http.route.Need;
 import registry.agent.http.route.Request;
 import registry.agent.http.route.RouteTable;
 import registry.api.ApiException;
-import registry.server.acl.Resource;
-import registry.server.rpc.Answer;
-import registry.server.rpc.Trait;
+import registry.server.acl.policy.Resource;
+import registry.rpc.Answer;
+import registry.rpc.Trait;
 
 /**
  * {@code /v1/agent/monitor}: the agent's log as it is written. Source: Consul 1.9.8.

@@ -12,11 +12,11 @@ import registry.agent.config.AgentConfig;
 import registry.agent.http.route.Need;
 import registry.agent.http.route.Request;
 import registry.agent.http.route.RouteTable;
-import registry.api.compat.PercentEncoding;
+import registry.common.net.PercentEncoding;
 import registry.api.json.Json;
-import registry.api.os.Sha256;
-import registry.api.os.TextFiles;
-import registry.server.rpc.Answer;
+import registry.common.util.Sha256;
+import registry.common.os.TextFiles;
+import registry.rpc.Answer;
 
 /**
  * The web page. It is one document that contains its style and its modules, so that a browser asks

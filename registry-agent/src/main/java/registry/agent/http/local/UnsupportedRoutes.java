@@ -7,9 +7,9 @@ import registry.agent.http.route.Need;
 import registry.agent.http.route.Request;
 import registry.agent.http.route.RouteTable;
 import registry.api.ApiException;
-import registry.server.acl.Resource;
-import registry.server.rpc.Answer;
-import registry.server.rpc.Trait;
+import registry.server.acl.policy.Resource;
+import registry.rpc.Answer;
+import registry.rpc.Trait;
 
 /**
  * What clients of Consul ask for and a registry does not have: a service mesh, network coordinates,

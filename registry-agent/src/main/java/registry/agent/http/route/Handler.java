@@ -2,8 +2,8 @@ package registry.agent.http.route;
 
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
-import registry.server.rpc.Answer;
-import registry.server.rpc.Trait;
+import registry.rpc.Answer;
+import registry.rpc.Trait;
 
 /** Answers the requests of one route; independent of the HTTP server. */
 @FunctionalInterface

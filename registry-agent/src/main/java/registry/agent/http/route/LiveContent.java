@@ -1,6 +1,6 @@
 package registry.agent.http.route;
 
-import registry.server.rpc.Content;
+import registry.rpc.Content;
 
 /**
  * The body of an answer without an end: the log. It writes and waits until its thread is

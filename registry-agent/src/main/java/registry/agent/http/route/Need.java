@@ -1,10 +1,10 @@
 package registry.agent.http.route;
 
 import org.jspecify.annotations.Nullable;
-import registry.server.acl.Access;
-import registry.server.acl.Authorizer;
-import registry.server.acl.Resource;
-import registry.server.acl.Right;
+import registry.server.acl.policy.Access;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Resource;
+import registry.server.acl.policy.Right;
 
 /**
  * What a route needs of the token of a request, and who checks it. Source: Consul's ACL

@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
-import registry.api.client.UrlQuery;
+import registry.common.client.UrlQuery;
 
 /**
  * The parameters of a URL, in their order; a name may come more than once, a flag has the value "".

@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig.Queries;
 import registry.api.ApiException;
 import registry.api.json.GoDuration;
-import registry.server.rpc.Consistency;
+import registry.rpc.Consistency;
 
 /**
  * How fresh an answer has to be and how long it may be held. Source: Consul 1.9.8

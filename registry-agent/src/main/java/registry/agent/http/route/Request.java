@@ -6,10 +6,10 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.json.Json;
-import registry.api.os.ClientNetwork;
-import registry.server.acl.Authorizer;
-import registry.server.rpc.Answer;
-import registry.server.rpc.Trait;
+import registry.common.limit.ClientNetwork;
+import registry.server.acl.policy.Authorizer;
+import registry.rpc.Answer;
+import registry.rpc.Trait;
 
 /**
  * One request as handlers see it.

@@ -1,7 +1,7 @@
 package registry.agent.http.route;
 
 import java.util.Set;
-import registry.server.rpc.Trait;
+import registry.rpc.Trait;
 
 /**
  * One line of the table of routes.

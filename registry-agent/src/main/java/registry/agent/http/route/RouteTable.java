@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
-import registry.server.rpc.Trait;
+import registry.rpc.Trait;
 
 /**
  * All routes, found by path as Go's ServeMux does: the exact one first, then the longest that the

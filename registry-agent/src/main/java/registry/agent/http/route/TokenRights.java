@@ -23,19 +23,19 @@ import registry.agent.token.AgentTokens;
 import registry.agent.token.TokenUse;
 import registry.api.ApiException;
 import registry.api.json.Json;
-import registry.api.os.Strings;
-import registry.server.acl.Access;
-import registry.server.acl.Authorizer;
-import registry.server.acl.Grant;
-import registry.server.acl.Resource;
-import registry.server.acl.Right;
-import registry.server.acl.Rule;
-import registry.server.acl.Rules;
-import registry.server.rpc.Answer;
-import registry.server.rpc.RequestLimits;
-import registry.server.rpc.ServerClient;
-import registry.server.rpc.ServerRequest;
-import registry.server.token.Tokens;
+import registry.api.json.Strings;
+import registry.server.acl.policy.Access;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Grant;
+import registry.server.acl.policy.Resource;
+import registry.server.acl.policy.Right;
+import registry.server.acl.policy.Rule;
+import registry.server.acl.policy.Rules;
+import registry.rpc.Answer;
+import registry.rpc.RequestLimits;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+import registry.server.acl.Tokens;
 
 /**
  * Knows what tokens may do, for what this agent decides itself. The rights of each token in use are

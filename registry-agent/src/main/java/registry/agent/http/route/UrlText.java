@@ -7,7 +7,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
-import registry.api.compat.PercentEncoding;
+import registry.common.net.PercentEncoding;
 
 /** Paths and parameters as Go's net/http and net/url read and write them. */
 public final class UrlText {

@@ -26,11 +26,11 @@ import java.util.concurrent.LinkedBlockingQueue;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import registry.api.net.IpNetwork;
-import registry.server.encryption.GossipKey;
-import registry.server.encryption.Handshake;
-import registry.server.encryption.Keyring;
-import registry.server.encryption.RefusedException;
+import registry.common.net.IpNetwork;
+import registry.rpc.encryption.GossipKey;
+import registry.rpc.encryption.Handshake;
+import registry.rpc.encryption.Keyring;
+import registry.rpc.encryption.RefusedException;
 
 class GossipSocketsTest {
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();

@@ -1,0 +1,104 @@
+package registry.api.compat;
+
+import com.fasterxml.jackson.annotation.JsonAlias;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.lang.reflect.Constructor;
+import java.lang.reflect.Method;
+import java.lang.reflect.RecordComponent;
+import java.lang.reflect.Type;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import registry.api.json.GoNames;
+import registry.api.json.Json;
+
+/** How {@link GoBody} makes a record: from the annotations by which {@link Json} reads it. */
+record GoRecord(Constructor<?> constructor, List<Part> parts) {
+    /** By their classes. */
+    static final ClassValue<GoRecord> ALL =
+            new ClassValue<>() {
+                @Override
+                protected GoRecord computeValue(Class<?> type) {
+                    return describe(type);
+                }
+            };
+
+    /**
+     * A component.
+     *
+     * @param name of its member
+     * @param spellings of that name and its aliases, as {@link GoBody#spelling} has them
+     * @param unwrapped whether its members stand in the object itself
+     * @param others whose members it takes, see {@link MembersOf}
+     * @param absent the value of an absent member
+     */
+    record Part(
+            String name,
+            List<String> spellings,
+            Type type,
+            boolean nullable,
+            boolean unwrapped,
+            List<Part> others,
+            @Nullable Object absent) {
+        boolean isRecord() {
+            return type instanceof Class<?> plain && plain.isRecord();
+        }
+    }
+
+    private static GoRecord describe(Class<?> type) {
+        RecordComponent[] components = type.getRecordComponents();
+        Class<?>[] types =
+                Stream.of(components).map(RecordComponent::getType).toArray(Class<?>[]::new);
+        try {
+            Constructor<?> constructor = type.getDeclaredConstructor(types);
+            constructor.setAccessible(true);
+            return new GoRecord(constructor, Stream.of(components).map(GoRecord::part).toList());
+        } catch (NoSuchMethodException e) {
+            throw new IllegalArgumentException(e);
+        }
+    }
+
+    private static Part part(RecordComponent component) {
+        Method accessor = component.getAccessor();
+        var property = accessor.getAnnotation(JsonProperty.class);
+        var alias = accessor.getAnnotation(JsonAlias.class);
+        String absent = property == null ? "" : property.defaultValue();
+        String name = GoNames.of(component);
+        Type type = component.getGenericType();
+        boolean nullable = component.getAnnotatedType().isAnnotationPresent(Nullable.class);
+        boolean unwrapped = accessor.isAnnotationPresent(JsonUnwrapped.class);
+        var records = accessor.getAnnotation(MembersOf.class);
+        List<Part> others =
+                Stream.of(records == null ? new Class<?>[0] : records.value())
+                        .flatMap(each -> ALL.get(each).parts().stream())
+                        .toList();
+        JsonNode json =
+                Json.tree((absent.isEmpty() ? "null" : absent).getBytes(StandardCharsets.UTF_8));
+        return new Part(
+                name,
+                Stream.concat(
+                                Stream.of(name),
+                                alias == null ? Stream.of() : Stream.of(alias.value()))
+                        .map(GoBody::spelling)
+                        .toList(),
+                type,
+                nullable,
+                unwrapped,
+                others,
+                nullable || unwrapped || !others.isEmpty() || type == Instant.class
+                        ? null
+                        : new GoValue(name, json).as(type));
+    }
+
+    Object make(@Nullable Object[] values) {
+        try {
+            return constructor.newInstance(values);
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+}

@@ -1,0 +1,144 @@
+package registry.api.compat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.Type;
+import java.time.Duration;
+import java.util.Base64;
+import java.util.Collections;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import registry.api.ApiException;
+import registry.api.json.GoDuration;
+import registry.api.json.Json;
+
+/**
+ * A value in the body of a request, converted to Java's types as Go's decoder converts it to Go's:
+ * null is the zero value of every type.
+ *
+ * @param path of its member, for errors: {@code Service.Weights}; that of the list for an element;
+ *     empty for the body itself
+ */
+record GoValue(String path, JsonNode json) {
+    private static final int MOST_SHOWN = 100;
+
+    /** Of the member alone. */
+    String name() {
+        return path.substring(path.lastIndexOf('.') + 1);
+    }
+
+    /** Whether it is the one that Go writes for an unset member. */
+    boolean isUnset() {
+        return isUnset(json);
+    }
+
+    private static boolean isUnset(JsonNode value) {
+        return Json.isZero(value)
+                || value.isObject() && value.valueStream().allMatch(GoValue::isUnset);
+    }
+
+    /**
+     * @param type a simple type, {@code byte[]}, Duration, JsonNode, a record, or a List or
+     *     SortedMap of these
+     * @throws ApiException BAD_REQUEST that says what was expected
+     */
+    Object as(Type type) {
+        if (type instanceof ParameterizedType generic) {
+            Type[] types = generic.getActualTypeArguments();
+            return generic.getRawType() == List.class ? list(types[0]) : map(types[1]);
+        }
+        var plain = (Class<?>) type;
+        if (plain.isRecord()) {
+            return GoBody.read(this, body -> body.record(plain));
+        }
+        return switch (plain.getSimpleName()) {
+            case "String" -> expect("a string", json.isTextual()).asText("");
+            case "int" ->
+                    expect("a whole number", json.isIntegralNumber() && json.canConvertToInt())
+                            .intValue();
+            case "long" -> expect("a whole number from 0 on", isUnsigned()).longValue();
+            case "double", "Double" -> expect("a number", isFinite()).doubleValue();
+            case "boolean" -> expect("true or false", json.isBoolean()).booleanValue();
+            case "byte[]" -> bytes(expect("a string", json.isTextual()).asText(""));
+            case "Duration" -> duration();
+            default -> json.isNull() ? Json.mapper().createObjectNode() : object();
+        };
+    }
+
+    private boolean isUnsigned() {
+        return json.isIntegralNumber()
+                && json.bigIntegerValue().signum() >= 0
+                && json.bigIntegerValue().bitLength() <= Long.SIZE;
+    }
+
+    private boolean isFinite() {
+        return json.isNumber() && Double.isFinite(json.doubleValue());
+    }
+
+    private byte[] bytes(String encoded) {
+        String text = encoded.replaceAll("[\\r\\n]", "");
+        try {
+            byte[] bytes = Base64.getDecoder().decode(text);
+            if (text.length() % 4 != 0) {
+                throw GoBody.fault(path + " is no base64: its padding is missing");
+            }
+            return bytes;
+        } catch (IllegalArgumentException e) {
+            throw GoBody.fault(path + " is no base64: " + e.getMessage());
+        }
+    }
+
+    /** Go's text form, or a number of nanoseconds. */
+    private Duration duration() {
+        try {
+            if (isFinite()) {
+                return Duration.ofNanos(json.decimalValue().toBigInteger().longValueExact());
+            }
+            String text = expect("a duration", json.isTextual()).asText("");
+            return text.isEmpty() ? Duration.ZERO : GoDuration.parse(text);
+        } catch (ArithmeticException e) {
+            throw GoBody.fault("time: " + path + " is too long");
+        } catch (IllegalArgumentException e) {
+            throw GoBody.fault("time: " + e.getMessage());
+        }
+    }
+
+    /** Without the nulls among records. */
+    List<?> list(Type type) {
+        boolean isRecord = type instanceof Class<?> plain && plain.isRecord();
+        return expect("a list", json.isArray())
+                .valueStream()
+                .filter(element -> !element.isNull() || !isRecord)
+                .map(element -> new GoValue(path, element).as(type))
+                .toList();
+    }
+
+    private SortedMap<String, Object> map(Type type) {
+        var read = new TreeMap<String, Object>();
+        object().properties()
+                .forEach(entry ->
+                        read.put(entry.getKey(), new GoValue(path, entry.getValue()).as(type)));
+        return Collections.unmodifiableSortedMap(read);
+    }
+
+    JsonNode object() {
+        return expect("an object", json.isObject());
+    }
+
+    /** The JSON, which may be null whatever is expected. */
+    JsonNode expect(String type, boolean fits) {
+        if (fits || json.isNull()) {
+            return json;
+        }
+        String text = json.toString();
+        throw GoBody.fault(
+                "%s: expected %s, not %s"
+                        .formatted(
+                                path.isEmpty() ? "body" : path,
+                                type,
+                                text.length() > MOST_SHOWN
+                                        ? text.substring(0, MOST_SHOWN) + "…"
+                                        : text));
+    }
+}

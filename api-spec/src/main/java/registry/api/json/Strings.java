@@ -1,0 +1,22 @@
+package registry.api.json;
+
+/** Helpers for strings whose length a client controls. */
+public final class Strings {
+    private static final int OBJECT_OVERHEAD_BYTES = 48;
+
+    private Strings() {}
+
+    /** Returns at most {@code maxLength} leading characters, without splitting a surrogate pair. */
+    public static String truncate(String text, int maxLength) {
+        if (text.length() <= maxLength) {
+            return text;
+        }
+        boolean splitsPair = Character.isHighSurrogate(text.charAt(maxLength - 1));
+        return text.substring(0, splitsPair ? maxLength - 1 : maxLength);
+    }
+
+    /** Returns an upper bound on the heap that the string occupies, in bytes. */
+    public static long heapBytes(String text) {
+        return OBJECT_OVERHEAD_BYTES + (long) Character.BYTES * text.length();
+    }
+}

@@ -1,5 +1,0 @@
-/** TLS with certificates, keys and authorities from PEM files, for servers and clients. */
-@NullMarked
-package registry.api.tls;
-
-import org.jspecify.annotations.NullMarked;

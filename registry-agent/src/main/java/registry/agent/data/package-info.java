@@ -1,5 +1,0 @@
-/** The data directory: its database, what replaces a damaged one, and what a Consul has left. */
-@NullMarked
-package registry.agent.data;
-
-import org.jspecify.annotations.NullMarked;

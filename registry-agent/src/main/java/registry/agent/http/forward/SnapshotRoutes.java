@@ -1,0 +1,154 @@
+package registry.agent.http.forward;
+
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.agent.config.AgentConfig;
+import registry.agent.http.route.Need;
+import registry.agent.http.route.Request;
+import registry.agent.http.route.RouteTable;
+import registry.api.ApiException;
+import registry.common.os.DiskIo;
+import registry.common.os.DurableFiles;
+import registry.common.os.PrivateFiles;
+import registry.consul.ConsulState;
+import registry.rpc.Answer;
+import registry.rpc.Trait;
+import registry.server.snapshot.Restore;
+import registry.server.snapshot.SnapshotArchive;
+import registry.server.snapshot.SnapshotEndpoint;
+
+/** {@code /v1/snapshot}: the whole state as a file, and back. Source: Consul 1.9.8 */
+final class SnapshotRoutes {
+    private static final Logger LOG = LoggerFactory.getLogger(SnapshotRoutes.class);
+    private static final String PATH = "/v1/snapshot";
+
+    /** What all servers can keep in memory while it is on its way. */
+    private static final long MAX_ARCHIVE = 512L << 20;
+
+    private final ReadHandler reads;
+    private final String datacenter;
+
+    /** Where archives are kept until they are verified; null for the temporary directory. */
+    private final @Nullable Path dataDir;
+
+    /** Whether what a killed process has left is removed. Guarded by this. */
+    private boolean swept;
+
+    SnapshotRoutes(ReadHandler reads, AgentConfig config) {
+        this.reads = reads;
+        this.datacenter = config.node().datacenter();
+        this.dataDir = config.node().dataDir();
+    }
+
+    void addTo(RouteTable.Builder table) {
+        RouteTable.Builder all = table.with(Need.SERVERS);
+        all.add("GET", PATH, this::save, Trait.READ);
+        all.add("PUT", PATH, this::restore, Trait.UPLOAD);
+    }
+
+    private Answer save(Request request) throws InterruptedException {
+        boolean stale = request.query().has("stale");
+        Answer reply = reads.servers(request).read(SnapshotEndpoint.save(stale));
+        return reply.withAll(ReadHandler.linesOf(reply));
+    }
+
+    private Answer restore(Request request) throws IOException {
+        var restore = new Restore(reads.servers(request));
+        // Whoever may not do it is refused before he sends an archive.
+        restore.drop();
+        Path file = DiskIo.call(this::begin);
+        String report;
+        try {
+            InputStream upload = request.upload();
+            DiskIo.run(() -> receive(upload, file));
+            report = DiskIo.call(() -> translate(file));
+            if (report.isEmpty()) {
+                DiskIo.run(() -> verify(file));
+            }
+            try (InputStream in = Files.newInputStream(file)) {
+                restore.run(in);
+            }
+        } finally {
+            deleteQuietly(file);
+        }
+        return report.isEmpty() ? Answer.empty(200) : Answer.text(200, report + "\n");
+    }
+
+    /** Converts an archive of Consul, and returns what was taken; empty for any other archive. */
+    private String translate(Path file) {
+        Path translated = Path.of(file + ".translated");
+        try {
+            if (!ConsulState.isAt(file)) {
+                return "";
+            }
+            ConsulState.Imported imported = ConsulState.open(file).convert(datacenter);
+            try (var to = new BufferedOutputStream(PrivateFiles.create(translated))) {
+                imported.writeTo(to);
+            }
+            Files.move(translated, file, StandardCopyOption.REPLACE_EXISTING);
+            LOG.info("a snapshot of Consul was read: {}", imported.report().text());
+            return imported.report().text();
+        } catch (IOException e) {
+            throw ApiException.refused(DurableFiles.explain(e));
+        } finally {
+            deleteQuietly(translated);
+        }
+    }
+
+    private static void deleteQuietly(Path file) {
+        try {
+            DiskIo.run(() -> Files.deleteIfExists(file));
+        } catch (IOException e) {
+            LOG.warn("not deleted: {}", DurableFiles.explain(e));
+        }
+    }
+
+    /** A file to receive an archive in; those that a killed process has left are removed. */
+    private synchronized Path begin() throws IOException {
+        if (dataDir == null) {
+            return Files.createTempFile("registry-restore-", ".snap");
+        }
+        if (!swept) {
+            try (DirectoryStream<Path> left =
+                    Files.newDirectoryStream(dataDir, "restore-*.snap*")) {
+                for (Path file : left) {
+                    Files.deleteIfExists(file);
+                }
+            }
+            swept = true;
+        }
+        return Files.createTempFile(dataDir, "restore-", ".snap");
+    }
+
+    private static void receive(InputStream body, Path file) throws IOException {
+        var bytes = new byte[64 << 10];
+        long total = 0;
+        try (var to = new BufferedOutputStream(Files.newOutputStream(file))) {
+            for (int read = body.read(bytes); read >= 0; read = body.read(bytes)) {
+                to.write(bytes, 0, read);
+                total += read;
+                if (total > MAX_ARCHIVE) {
+                    throw new ApiException(
+                            ApiException.Kind.TOO_LARGE,
+                            "Snapshot too large, max size: " + MAX_ARCHIVE + " bytes");
+                }
+            }
+        }
+    }
+
+    private static void verify(Path file) {
+        try (InputStream in = Files.newInputStream(file)) {
+            SnapshotArchive.inspect(in);
+        } catch (IOException e) {
+            throw ApiException.refused(DurableFiles.explain(e));
+        }
+    }
+}

@@ -1,0 +1,60 @@
+package registry.agent.http.forward;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import registry.agent.config.AgentConfig;
+import registry.agent.http.route.Need;
+import registry.agent.http.route.ReadOptions;
+import registry.agent.http.route.Request;
+import registry.agent.http.route.RouteTable;
+import registry.api.ApiException;
+import registry.api.Txn;
+import registry.api.json.Json;
+import registry.api.compat.GoBody;
+import registry.rpc.Answer;
+import registry.rpc.RequestLimits;
+import registry.rpc.ServerRequest;
+import registry.rpc.Trait;
+
+/** {@code /v1/txn}: steps that are done all or none. Source: Consul 1.9.8. */
+record TxnRoutes(ReadHandler reads, AgentConfig config) {
+
+    void addTo(RouteTable.Builder table) {
+        table.with(Need.SERVERS, Trait.NAMESPACED, Trait.TXN_BODY)
+                .add("PUT", "/v1/txn", this::apply);
+    }
+
+    private Answer apply(Request request) throws InterruptedException {
+        ReadOptions options = ReadOptions.of(request, config.queries(), false);
+        Txn txn = new Txn(ops(request));
+        config.http().limits().requests().checkTxn(txn);
+        byte[] json = Json.write(txn);
+        boolean writes = txn.writes();
+        var wanted =
+                new ServerRequest(
+                        writes ? ServerRequest.TXN_APPLY : ServerRequest.TXN_READ,
+                        writes ? "" : new String(json, UTF_8),
+                        request.pretty() ? Map.of("pretty", List.of("")) : Map.of(),
+                        options.consistency(),
+                        0,
+                        Duration.ZERO,
+                        request.token(),
+                        true,
+                        request.clientNetwork(),
+                        writes ? json : null);
+        return reads.servers(request).read(wanted);
+    }
+
+    private List<Txn.Op> ops(Request request) {
+        try {
+            return GoBody.readList(request.body(), Txn.Op.class, RequestLimits::checkTxnOps);
+        } catch (ApiException e) {
+            throw new ApiException(
+                    e.kind(),
+                    e.text().replaceFirst("^Request decode failed: ", "Failed to parse body: "));
+        }
+    }
+}

@@ -1,0 +1,259 @@
+package registry.common.cli;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import registry.api.compat.GoBool;
+import registry.api.json.GoDuration;
+
+/**
+ * Options under Go's rules: {@code -name value}, {@code -name=value} and the same with two dashes;
+ * a boolean takes a value only behind {@code =}; what follows the first argument that is no option
+ * is left alone. Source: pkg.go.dev/flag#hdr-Command_line_flag_syntax
+ */
+public final class Flags {
+    private final Map<String, Flag> known = new LinkedHashMap<>();
+    private final Map<String, List<String>> given = new LinkedHashMap<>();
+    private final List<Map.Entry<String, String>> sequence = new ArrayList<>();
+    private List<String> arguments = List.of();
+
+    /**
+     * @param form of its value: empty for a switch, {@code <number>}, {@code <value>}, {@code
+     *     <value>...} when it may be repeated, or {@code <pretty|json>}
+     */
+    private record Flag(String form, String meaning) {
+        private boolean isSwitch() {
+            return form.isEmpty();
+        }
+
+        private boolean isRepeatable() {
+            return form.endsWith("...");
+        }
+    }
+
+    /** The options are wrong; the message says how. */
+    public static final class Misuse extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        private Misuse(String message) {
+            super(message, null, false, false);
+        }
+    }
+
+    /**
+     * @param options a line for each: {@code -name=<value> What it does.}, with a form of the value
+     *     as {@link Flag} has them, or {@code -name What it does.} for a switch
+     */
+    Flags(String options) {
+        options.lines()
+                .forEach(line -> {
+                    String[] parts = line.split(" ", 2);
+                    String[] option = parts[0].substring(1).split("=", 2);
+                    known.put(option[0], new Flag(option.length == 1 ? "" : option[1], parts[1]));
+                });
+    }
+
+    /**
+     * Reads the options of a command.
+     *
+     * @param anywhere whether options may also follow arguments
+     * @return false when the user asks for help
+     * @throws Misuse with Go's message and the options that there are
+     */
+    public boolean parse(List<String> words, boolean anywhere) {
+        List<String> before = new ArrayList<>();
+        int at = 0;
+        while (at < words.size()) {
+            String word = words.get(at);
+            if (word.length() < 2 || word.charAt(0) != '-') {
+                if (!anywhere) {
+                    break;
+                }
+                before.add(word);
+                at++;
+                continue;
+            }
+            at++;
+            if (word.equals("--")) {
+                break;
+            }
+            String name = word.substring(word.startsWith("--") ? 2 : 1);
+            if (name.isEmpty() || name.charAt(0) == '-' || name.charAt(0) == '=') {
+                throw misuse("bad flag syntax: " + word);
+            }
+            int equals = name.indexOf('=');
+            String value = equals < 0 ? null : name.substring(equals + 1);
+            name = equals < 0 ? name : name.substring(0, equals);
+            Flag flag = known.get(name);
+            if (flag == null) {
+                if (name.equals("h") || name.equals("help")) {
+                    return false;
+                }
+                throw unknown(name);
+            }
+            if (value == null && flag.isSwitch()) {
+                value = "true";
+            } else if (value == null) {
+                if (at == words.size()) {
+                    throw misuse("flag needs an argument: -" + name);
+                }
+                value = words.get(at++);
+            }
+            accept(name, flag, value);
+        }
+        before.addAll(words.subList(at, words.size()));
+        arguments = List.copyOf(before);
+        return true;
+    }
+
+    private Misuse misuse(String message) {
+        return new Misuse(message + "\nUsage:\n" + help());
+    }
+
+    private Misuse unknown(String name) {
+        String message = "flag provided but not defined: -" + name;
+        String meant = Nearest.of(name, known.keySet());
+        return meant.isEmpty()
+                ? misuse(message)
+                : new Misuse(
+                        "%s\n%s; did you mean -%s?"
+                                .formatted(misuse(message).getMessage(), message, meant));
+    }
+
+    private void accept(String name, Flag flag, String value) {
+        Boolean on = flag.isSwitch() ? GoBool.parse(value) : Boolean.TRUE;
+        if (on == null) {
+            throw misuse(
+                    "invalid boolean value \"%s\" for -%s: parse error".formatted(value, name));
+        }
+        if (flag.form().equals("<number>") && !isNumber(value)) {
+            throw misuse("invalid value \"%s\" for flag -%s: parse error".formatted(value, name));
+        }
+        if (flag.form().equals("<pretty|json>") && !value.matches("pretty|json")) {
+            throw misuse("Invalid format, valid formats are: pretty, json");
+        }
+        List<String> values = given.computeIfAbsent(name, unused -> new ArrayList<>());
+        if (!flag.isRepeatable()) {
+            values.clear();
+        }
+        values.add(flag.isSwitch() ? on.toString() : value);
+        sequence.add(Map.entry(name, value));
+    }
+
+    private static boolean isNumber(String value) {
+        try {
+            Long.parseUnsignedLong(value.startsWith("-") ? value.substring(1) : value);
+            return true;
+        } catch (NumberFormatException e) {
+            return false;
+        }
+    }
+
+    public boolean isGiven(String name) {
+        return given.containsKey(name);
+    }
+
+    /** Whether {@code -format} asks for JSON. */
+    public boolean isJson() {
+        return get("format").equals("json");
+    }
+
+    /** Values by option; of a switch {@code true} or {@code false}. */
+    public Map<String, List<String>> given() {
+        return Collections.unmodifiableMap(given);
+    }
+
+    public String get(String name) {
+        return get(name, "");
+    }
+
+    public String get(String name, String absent) {
+        return given.getOrDefault(name, List.of(absent)).getLast();
+    }
+
+    /**
+     * A duration as Go writes it.
+     *
+     * @throws Misuse when it is none, or negative
+     */
+    public Duration duration(String name, String absent) {
+        String text = get(name, absent);
+        try {
+            Duration value = GoDuration.parse(text);
+            if (value.isNegative()) {
+                throw new IllegalArgumentException("must not be negative");
+            }
+            return value;
+        } catch (IllegalArgumentException e) {
+            throw new Misuse("Invalid -%s \"%s\": %s".formatted(name, text, e.getMessage()));
+        }
+    }
+
+    /**
+     * @throws Misuse when it is no number, or smaller than {@code least}
+     */
+    public int number(String name, int least, int absent) {
+        String text = get(name, Integer.toString(absent));
+        if (text.matches("[0-9]{1,9}") && Integer.parseInt(text) >= least) {
+            return Integer.parseInt(text);
+        }
+        throw new Misuse(
+                "Invalid -%s \"%s\": must be a number from %d".formatted(name, text, least));
+    }
+
+    public List<String> all(String name) {
+        return List.copyOf(given.getOrDefault(name, List.of()));
+    }
+
+    /** Values of several options in the order given. */
+    public List<String> inOrder(Set<String> names) {
+        return sequence.stream()
+                .filter(option -> names.contains(option.getKey()))
+                .map(Map.Entry::getValue)
+                .toList();
+    }
+
+    public boolean isOn(String name) {
+        return Boolean.TRUE.equals(GoBool.parse(get(name)));
+    }
+
+    /** What follows the options. */
+    public List<String> arguments() {
+        return arguments;
+    }
+
+    /**
+     * What follows the options; empty when nothing does.
+     *
+     * @throws Misuse when there is more than one
+     */
+    public String argument() {
+        if (arguments.size() > 1) {
+            throw new Misuse("Too many arguments (expected 1, got %d)".formatted(arguments.size()));
+        }
+        return arguments.isEmpty() ? "" : arguments.getFirst();
+    }
+
+    /** The options as a usage text lists them. */
+    String help() {
+        var text = new StringBuilder();
+        meanings()
+                .forEach((option, meaning) ->
+                        text.append("\n  %s\n     %s\n".formatted(option, meaning)));
+        return text.toString();
+    }
+
+    /** What each option does, by the option as it is written: {@code -name=<value>}. */
+    Map<String, String> meanings() {
+        Map<String, String> meanings = new LinkedHashMap<>();
+        known.forEach((name, flag) ->
+                meanings.put(
+                        "-" + name + (flag.isSwitch() ? "" : "=" + flag.form().replace("...", "")),
+                        flag.meaning() + (flag.isRepeatable() ? " May be repeated." : "")));
+        return meanings;
+    }
+}

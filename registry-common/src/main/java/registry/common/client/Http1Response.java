@@ -1,0 +1,183 @@
+package registry.common.client;
+
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * An HTTP/1.1 response as it comes over a connection of its own. Errors have the texts of Go's
+ * client. Source: RFC 9112
+ */
+public final class Http1Response {
+    private static final int MAX_HEADER_BYTES = 64 << 10;
+    private static final long UNTIL_CLOSED = Long.MAX_VALUE;
+
+    private final InputStream in;
+    private final String status;
+    private final Map<String, List<String>> fields = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+
+    private Http1Response(InputStream in) throws IOException {
+        this.in = in;
+        String first = line(in);
+        int blank = first.indexOf(' ');
+        if (!first.startsWith("HTTP/") || blank < 0) {
+            throw new IOException("malformed HTTP response \"" + first + "\"");
+        }
+        status = first.substring(blank + 1).strip();
+        if (!status.matches("[0-9]{3}.*")) {
+            throw new IOException("malformed HTTP status code \"" + status + "\"");
+        }
+        int total = 0;
+        for (String line = line(in); !line.isEmpty(); line = line(in)) {
+            total += line.length();
+            if (total > MAX_HEADER_BYTES) {
+                throw new IOException(
+                        "server response headers exceeded " + MAX_HEADER_BYTES + " bytes; aborted");
+            }
+            int colon = line.indexOf(':');
+            if (colon > 0) {
+                fields.computeIfAbsent(line.substring(0, colon).strip(), name -> new ArrayList<>())
+                        .add(line.substring(colon + 1).strip());
+            }
+        }
+    }
+
+    /** Reads a response up to its body. Those that only inform, as 100, are skipped. */
+    public static Http1Response read(InputStream in) throws IOException {
+        var response = new Http1Response(in);
+        while (response.code() < 200) {
+            response = new Http1Response(in);
+        }
+        return response;
+    }
+
+    public int code() {
+        return Integer.parseInt(status, 0, 3, 10);
+    }
+
+    /** Code and reason as sent, {@code 200 OK}. */
+    public String status() {
+        return status;
+    }
+
+    /** Values by name, in any case. */
+    public Map<String, List<String>> fields() {
+        return fields;
+    }
+
+    /** The first value of a field; empty when there is none. */
+    public String field(String name) {
+        return fields.getOrDefault(name, List.of("")).getFirst();
+    }
+
+    /**
+     * Ends where its length or its last chunk says, else with the connection. Reading fails when it
+     * is cut off before.
+     */
+    public InputStream body() throws IOException {
+        return new Body(isChunked(), length());
+    }
+
+    private boolean isChunked() {
+        return field("Transfer-Encoding").toLowerCase(Locale.ROOT).endsWith("chunked");
+    }
+
+    private long length() throws IOException {
+        if (isChunked() || code() == 204 || code() == 304) {
+            return 0;
+        }
+        String length = field("Content-Length");
+        return length.isEmpty() ? UNTIL_CLOSED : number(length, 10);
+    }
+
+    /** Whether another exchange may follow over the connection when the body was read. */
+    boolean keepsConnection() throws IOException {
+        return length() != UNTIL_CLOSED && !field("Connection").equalsIgnoreCase("close");
+    }
+
+    private static long number(String text, int radix) throws IOException {
+        try {
+            return Long.parseUnsignedLong(text, radix);
+        } catch (NumberFormatException e) {
+            throw new IOException("bad length \"" + text + "\" in response", e);
+        }
+    }
+
+    private static String line(InputStream in) throws IOException {
+        var text = new StringBuilder(64);
+        for (int b = in.read(); b != '\n'; b = in.read()) {
+            if (b < 0) {
+                throw new EOFException("unexpected end of file");
+            }
+            text.append((char) b);
+            if (text.length() > MAX_HEADER_BYTES) {
+                throw new IOException("line in response too long");
+            }
+        }
+        int end = text.length();
+        return end > 0 && text.charAt(end - 1) == '\r'
+                ? text.substring(0, end - 1)
+                : text.toString();
+    }
+
+    private final class Body extends InputStream {
+        private final boolean chunked;
+
+        /** Bytes that are left of the body, or of the present chunk. */
+        private long left;
+
+        private boolean begun;
+        private boolean ended;
+
+        Body(boolean chunked, long length) {
+            this.chunked = chunked;
+            left = length;
+        }
+
+        @Override
+        public int read() throws IOException {
+            byte[] one = new byte[1];
+            return read(one, 0, 1) < 0 ? -1 : Byte.toUnsignedInt(one[0]);
+        }
+
+        @Override
+        public int read(byte[] bytes, int offset, int length) throws IOException {
+            if (length == 0) {
+                return 0;
+            }
+            if (left == 0 && !nextChunk()) {
+                return -1;
+            }
+            int count = in.read(bytes, offset, (int) Math.min(length, left));
+            if (left == UNTIL_CLOSED) {
+                return count;
+            }
+            if (count < 0) {
+                throw new IOException("unexpected EOF");
+            }
+            left -= count;
+            return count;
+        }
+
+        private boolean nextChunk() throws IOException {
+            if (!chunked || ended) {
+                return false;
+            }
+            if (begun) {
+                line(in);
+            }
+            begun = true;
+            left = number(line(in).split(";", 2)[0].strip(), 16);
+            ended = left == 0;
+            while (ended && !line(in).isEmpty()) {
+                // Fields behind the last chunk.
+            }
+            return !ended;
+        }
+    }
+}

@@ -1,0 +1,241 @@
+package registry.common.limit;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Prevents one client from monopolizing the virtual thread scheduler.
+ *
+ * <p>The JDK does not preempt virtual threads, and a carrier thread keeps polling the same queue
+ * until that queue is empty. A client that submits work faster than it completes therefore starves
+ * all other virtual threads. This class holds such a client's tasks back:
+ *
+ * <ol>
+ *   <li>Tasks start immediately until the client has {@link #BATCH_SIZE} runnable threads, or until
+ *       a periodic check finds that it has enough runnable threads to occupy every carrier.
+ *   <li>The client is then paused, and its new tasks are queued.
+ *   <li>As soon as the client leaves a carrier free, its next batch of tasks starts. The batch
+ *       shrinks while batches take long to complete, because other threads may have to wait for a
+ *       whole batch.
+ * </ol>
+ *
+ * <p>Threads that wait, for example for Raft or in a blocking query, are not runnable and do not
+ * count. Tasks are delayed but never rejected, so callers must bound their number. Thread-safe.
+ */
+public final class FairScheduler {
+    /** The scheduler for the requests of this process. */
+    public static final FairScheduler REQUESTS =
+            new FairScheduler(
+                    Math.max(2, Runtime.getRuntime().availableProcessors()),
+                    TimeUnit.SECONDS.toNanos(5));
+
+    static final int BATCH_SIZE = 32;
+
+    private static final long TARGET_BATCH_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+    private static final long CHECK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long PAUSED_CHECK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+
+    private final int carriers;
+    private final long maxPauseNanos;
+
+    /** The clients that had a runnable thread or a new task since the last check. */
+    private final Map<Object, Client> clients = new HashMap<>(); // guarded by this
+
+    /** A platform thread, because a virtual thread could be starved. Started on first use. */
+    private @Nullable Thread checker; // guarded by this
+
+    /**
+     * @param carriers the parallelism of the virtual thread scheduler
+     * @param maxPauseNanos the time after which the next batch starts regardless. A thread that is
+     *     stuck in file I/O looks runnable and must not block its client permanently.
+     */
+    FairScheduler(int carriers, long maxPauseNanos) {
+        this.carriers = carriers;
+        this.maxPauseNanos = maxPauseNanos;
+    }
+
+    /**
+     * Runs a task when it is the client's turn. Does not block.
+     *
+     * @param client see {@link ClientNetwork#key}
+     * @param threads starts a virtual thread. If it has been shut down, the task is dropped.
+     */
+    public void execute(Object client, Executor threads, Runnable task) {
+        submit(client, new NewThread(threads, task));
+    }
+
+    /**
+     * Wakes a parked thread when it is the client's turn. Does not block.
+     *
+     * @param client see {@link ClientNetwork#key}
+     * @param wakeUp unparks {@code thread}; must not block or throw
+     */
+    public void resume(Object client, Thread thread, Runnable wakeUp) {
+        submit(client, new ParkedThread(thread, wakeUp));
+    }
+
+    private void submit(Object client, Task task) {
+        if (admit(ClientNetwork.key(client), task)) {
+            task.start();
+        }
+    }
+
+    /** Returns true if the task may start now, and otherwise queues it. */
+    private synchronized boolean admit(Object key, Task task) {
+        if (clients.isEmpty()) {
+            wakeChecker();
+        }
+        Client client = clients.computeIfAbsent(key, _ -> new Client());
+        if (!client.paused
+                && client.started.size() >= BATCH_SIZE
+                && client.countRunnable() >= BATCH_SIZE) {
+            client.pause();
+            wakeChecker();
+        }
+        (client.paused ? client.queued : client.started).add(task);
+        return !client.paused;
+    }
+
+    private synchronized void wakeChecker() {
+        if (checker == null) {
+            checker = Thread.ofPlatform().name("fair-scheduler").daemon().start(this::runChecks);
+        }
+        LockSupport.unpark(checker);
+    }
+
+    private void runChecks() {
+        while (true) {
+            // No clients: wait for the first one, and give its task a full interval to complete.
+            while (isIdle()) {
+                LockSupport.park();
+            }
+            LockSupport.parkNanos(
+                    isAnyPaused() ? PAUSED_CHECK_INTERVAL_NANOS : CHECK_INTERVAL_NANOS);
+            check().forEach(Task::start);
+        }
+    }
+
+    private synchronized boolean isIdle() {
+        return clients.isEmpty();
+    }
+
+    private synchronized boolean isAnyPaused() {
+        return clients.values().stream().anyMatch(client -> client.paused);
+    }
+
+    /** Pauses and resumes clients, and returns the tasks that may start now. */
+    private synchronized List<Task> check() {
+        var admitted = new ArrayList<Task>();
+        for (Client client : clients.values()) {
+            if (client.paused && System.nanoTime() - client.pausedAtNanos > maxPauseNanos) {
+                client.started.clear();
+            }
+            if (client.countRunnable() < carriers) {
+                client.admitBatch(admitted);
+            } else if (!client.paused) {
+                client.pause();
+            }
+        }
+        clients.values().removeIf(client -> client.started.isEmpty());
+        return admitted;
+    }
+
+    private final class Client {
+        private final List<Task> started = new ArrayList<>();
+        private final Queue<Task> queued = new ArrayDeque<>();
+        private int batchSize = BATCH_SIZE;
+        private boolean paused;
+        private long pausedAtNanos;
+
+        /** Forgets the tasks that have completed or are waiting, and counts the rest. */
+        int countRunnable() {
+            started.removeIf(task -> !task.isRunnable());
+            return started.size();
+        }
+
+        void pause() {
+            paused = true;
+            pausedAtNanos = System.nanoTime();
+        }
+
+        void admitBatch(List<Task> admitted) {
+            boolean wasSlow = paused && System.nanoTime() - pausedAtNanos > TARGET_BATCH_NANOS;
+            batchSize =
+                    Math.min(
+                            BATCH_SIZE,
+                            wasSlow ? Math.max(carriers, batchSize / 4) : 2 * batchSize);
+            while (started.size() < batchSize && !queued.isEmpty()) {
+                Task task = queued.remove();
+                started.add(task);
+                admitted.add(task);
+            }
+            paused = false;
+            if (!queued.isEmpty()) {
+                pause();
+            }
+        }
+    }
+
+    private interface Task {
+        void start();
+
+        boolean isRunnable();
+    }
+
+    private record ParkedThread(Thread thread, Runnable wakeUp) implements Task {
+        @Override
+        public void start() {
+            wakeUp.run();
+        }
+
+        @Override
+        public boolean isRunnable() {
+            return thread.getState() == Thread.State.RUNNABLE;
+        }
+    }
+
+    private static final class NewThread implements Task, Runnable {
+        private final Executor threads;
+        private final Runnable work;
+
+        /** Null until a carrier has picked up the task. */
+        private volatile @Nullable Thread thread;
+
+        private volatile boolean dropped;
+
+        NewThread(Executor threads, Runnable work) {
+            this.threads = threads;
+            this.work = work;
+        }
+
+        @Override
+        public void start() {
+            try {
+                threads.execute(this);
+            } catch (RejectedExecutionException shutDown) {
+                dropped = true;
+            }
+        }
+
+        @Override
+        public void run() {
+            thread = Thread.currentThread();
+            work.run();
+        }
+
+        @Override
+        public boolean isRunnable() {
+            Thread running = thread;
+            return running == null ? !dropped : running.getState() == Thread.State.RUNNABLE;
+        }
+    }
+}

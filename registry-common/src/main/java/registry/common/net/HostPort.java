@@ -1,0 +1,87 @@
+package registry.common.net;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import registry.common.os.TextFiles;
+
+/** {@code host:port} or {@code [v6]:port}, as users name what to connect to. */
+public record HostPort(String host, int port) {
+    /** Known even on machines without {@code /etc/services}, of which these are lines. */
+    private static final List<String> KNOWN =
+            List.of(
+                    "http 80/tcp",
+                    "https 443/tcp",
+                    "ssh 22/tcp",
+                    "smtp 25/tcp",
+                    "ldap 389/tcp",
+                    "domain 53/tcp",
+                    "domain 53/udp");
+
+    /**
+     * Of TCP.
+     *
+     * @param defaultPort where the text names none; -1: it must
+     */
+    public static HostPort parse(String text, int defaultPort) throws IOException {
+        return parse(text, "tcp", defaultPort);
+    }
+
+    /**
+     * @param network {@code tcp} or {@code udp}: ports may have the names that {@code
+     *     /etc/services} gives them there
+     * @throws IOException as in {@code dial tcp: address foo: missing port in address}
+     */
+    public static HostPort parse(String text, String network, int defaultPort) throws IOException {
+        int bracket = text.lastIndexOf(']');
+        int colon = text.lastIndexOf(':');
+        boolean hasPort = colon > bracket && (bracket >= 0 || text.indexOf(':') == colon);
+        if (!hasPort) {
+            if (defaultPort < 0) {
+                throw new IOException(
+                        "dial " + network + ": address " + text + ": missing port in address");
+            }
+            return new HostPort(bare(text), defaultPort);
+        }
+        return new HostPort(
+                bare(text.substring(0, colon)), port(text.substring(colon + 1), network));
+    }
+
+    private static int port(String text, String network) throws IOException {
+        if (text.matches("[0-9]{1,9}")) {
+            int port = Integer.parseInt(text);
+            if (port > 65535) {
+                throw new IOException("dial " + network + ": address " + text + ": invalid port");
+            }
+            return port;
+        }
+        Integer named = named(text, network);
+        if (named == null) {
+            throw new IOException(
+                    "dial " + network + ": lookup " + network + "/" + text + ": unknown port");
+        }
+        return named;
+    }
+
+    private static String bare(String host) {
+        String bare = IpText.withoutBrackets(host);
+        return bare.isEmpty() ? "localhost" : bare;
+    }
+
+    /** As {@code /etc/services} names it; some are known even on machines without that file. */
+    private static @Nullable Integer named(String name, String network) {
+        var lines = new ArrayList<>(TextFiles.lines(Path.of("/etc/services")));
+        lines.addAll(KNOWN);
+        for (String line : lines) {
+            List<String> words = List.of(line.split("#", 2)[0].strip().split("\\s+"));
+            if (words.contains(name)
+                    && words.size() > 1
+                    && words.get(1).matches("[0-9]{1,5}/" + network)) {
+                return Integer.parseInt(words.get(1).split("/")[0]);
+            }
+        }
+        return null;
+    }
+}

@@ -1,0 +1,76 @@
+package registry.common.os;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Moves disk operations from virtual threads to platform threads.
+ *
+ * <p>A virtual thread keeps its carrier thread while it is blocked in a file operation or in native
+ * code, and there is only one carrier per CPU. Without this class, two writes to a hung disk would
+ * stop all health checks, HTTP requests and RPCs of an agent with two CPUs.
+ */
+public final class DiskIo {
+    /** Runs each task on a platform thread. Threads are created on demand and exit when idle. */
+    public static final Executor EXECUTOR =
+            new ThreadPoolExecutor(
+                    0,
+                    Integer.MAX_VALUE,
+                    10,
+                    TimeUnit.SECONDS,
+                    new SynchronousQueue<>(),
+                    Thread.ofPlatform().name("disk-io").daemon().factory());
+
+    /** A disk operation with a result. */
+    public interface Operation<T extends @Nullable Object, E extends Exception> {
+        T call() throws E;
+    }
+
+    /** A disk operation without a result. */
+    public interface Action<E extends Exception> {
+        void run() throws E;
+    }
+
+    private DiskIo() {}
+
+    /**
+     * Runs the operation on a platform thread and returns its result or rethrows its exception. A
+     * platform thread runs the operation itself. A virtual thread waits uninterruptibly.
+     */
+    @SuppressWarnings("unchecked") // The operation can only throw E or an unchecked exception.
+    public static <T extends @Nullable Object, E extends Exception> T call(
+            Operation<T, E> operation) throws E {
+        if (!Thread.currentThread().isVirtual()) {
+            return operation.call();
+        }
+        var result = new CompletableFuture<T>();
+        EXECUTOR.execute(() -> {
+            try {
+                result.complete(operation.call());
+            } catch (Throwable e) {
+                result.completeExceptionally(new CompletionException(e));
+            }
+        });
+        try {
+            return result.join();
+        } catch (CompletionException e) {
+            if (e.getCause() instanceof Exception cause) {
+                throw (E) cause;
+            }
+            throw e;
+        }
+    }
+
+    /** Runs an action in the same way as {@link #call}. */
+    public static <E extends Exception> void run(Action<E> action) throws E {
+        DiskIo.<Boolean, E>call(() -> {
+            action.run();
+            return true;
+        });
+    }
+}

@@ -1,0 +1,19 @@
+package registry.common.os;
+
+import java.lang.foreign.FunctionDescriptor;
+import java.lang.foreign.Linker;
+import java.lang.foreign.MemoryLayout;
+import java.lang.invoke.MethodHandle;
+
+/** Functions of the C library; the launcher allows native access. */
+public final class Libc {
+    private Libc() {}
+
+    @SuppressWarnings("restricted")
+    public static MethodHandle function(
+            String name, MemoryLayout result, MemoryLayout... arguments) {
+        Linker linker = Linker.nativeLinker();
+        return linker.downcallHandle(
+                linker.defaultLookup().findOrThrow(name), FunctionDescriptor.of(result, arguments));
+    }
+}

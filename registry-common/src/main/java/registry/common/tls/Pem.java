@@ -1,0 +1,159 @@
+package registry.common.tls;
+
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.math.BigInteger;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.AlgorithmParameters;
+import java.security.GeneralSecurityException;
+import java.security.KeyFactory;
+import java.security.PrivateKey;
+import java.security.cert.CertificateException;
+import java.security.cert.CertificateFactory;
+import java.security.cert.X509Certificate;
+import java.security.spec.ECGenParameterSpec;
+import java.security.spec.ECParameterSpec;
+import java.security.spec.ECPrivateKeySpec;
+import java.security.spec.PKCS8EncodedKeySpec;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import registry.common.os.DurableFiles;
+
+/**
+ * Certificates and keys in PEM files, which may hold other things, too: both, text, parameters of a
+ * curve. A key may be in PKCS#8, which the JDK reads, or in the older forms of RSA and EC keys.
+ */
+final class Pem {
+    private static final Pattern KEY =
+            Pattern.compile(
+                    "-----BEGIN (|EC |RSA |ENCRYPTED )PRIVATE KEY-----(?s:(.+?))-----END \\1PRIVATE KEY-----");
+
+    private static final Pattern CERTIFICATE =
+            Pattern.compile(
+                    "-----BEGIN (|X509 )CERTIFICATE-----([^-]+)-----END \\1CERTIFICATE-----");
+
+    /** Version 0 and the algorithm rsaEncryption with its parameters. */
+    private static final byte[] RSA_HEAD =
+            HexFormat.of().parseHex("020100300d06092a864886f70d0101010500");
+
+    private static final int SEQUENCE = 0x30;
+    private static final int OCTETS = 4;
+
+    private Pem() {}
+
+    /**
+     * @param name the option that names the file, for messages
+     * @throws IOException with a message for the user
+     */
+    static List<X509Certificate> certificates(String name, Path file) throws IOException {
+        Matcher pem = CERTIFICATE.matcher(text(name, file));
+        List<X509Certificate> found = new ArrayList<>();
+        try {
+            var factory = CertificateFactory.getInstance("X.509");
+            while (pem.find()) {
+                byte[] der = Base64.getMimeDecoder().decode(pem.group(2));
+                var in = new ByteArrayInputStream(der);
+                found.add((X509Certificate) factory.generateCertificate(in));
+            }
+        } catch (CertificateException | IllegalArgumentException e) {
+            throw new IOException(
+                    "%s: %s: its certificate %d can't be read: %s"
+                            .formatted(name, file, found.size() + 1, e.getMessage()),
+                    e);
+        }
+        if (found.isEmpty()) {
+            throw new IOException(name + ": " + file + ": no certificate in PEM form in it");
+        }
+        return List.copyOf(found);
+    }
+
+    /**
+     * @throws IOException with a message for the user, which holds nothing of the key
+     */
+    static PrivateKey key(String name, Path file) throws IOException {
+        Matcher pem = KEY.matcher(text(name, file));
+        if (!pem.find()) {
+            throw new IOException(name + ": " + file + ": no private key in PEM form in it");
+        }
+        // The older forms say it in a line of their own.
+        boolean isLocked = pem.group(2).contains("4,ENCRYPTED");
+        try {
+            byte[] der = Base64.getMimeDecoder().decode(isLocked ? "" : pem.group(2));
+            return switch (isLocked ? "ENCRYPTED " : pem.group(1)) {
+                case "RSA " -> decoded("RSA", tagged(SEQUENCE, RSA_HEAD, tagged(OCTETS, der)));
+                case "EC " -> ec(der);
+                case "" -> plain(der);
+                default ->
+                        throw new IOException(
+                                name + ": " + file + ": keys with a password can't be read");
+            };
+        } catch (GeneralSecurityException
+                | IllegalArgumentException
+                | IndexOutOfBoundsException e) {
+            throw new IOException(name + ": " + file + ": not a private key that can be read", e);
+        }
+    }
+
+    private static PrivateKey plain(byte[] der) throws GeneralSecurityException {
+        for (String algorithm : List.of("EC", "RSA")) {
+            try {
+                return decoded(algorithm, der);
+            } catch (GeneralSecurityException another) {
+                // Tried as a key of the next algorithm.
+            }
+        }
+        return decoded("EdDSA", der);
+    }
+
+    private static PrivateKey decoded(String algorithm, byte[] der)
+            throws GeneralSecurityException {
+        return KeyFactory.getInstance(algorithm).generatePrivate(new PKCS8EncodedKeySpec(der));
+    }
+
+    /**
+     * {@code SEQUENCE { 1, private key, ... }}. The length of the private key tells the curve: Java
+     * has one of each length.
+     */
+    private static PrivateKey ec(byte[] der) throws GeneralSecurityException {
+        int at = der[1] < 0 ? 7 : 6;
+        int length = der[at];
+        int bits = Math.min(521, length * 8);
+        var curve = AlgorithmParameters.getInstance("EC");
+        curve.init(new ECGenParameterSpec("secp" + bits + "r1"));
+        return KeyFactory.getInstance("EC")
+                .generatePrivate(
+                        new ECPrivateKeySpec(
+                                new BigInteger(1, der, at + 1, length),
+                                curve.getParameterSpec(ECParameterSpec.class)));
+    }
+
+    private static byte[] tagged(int tag, byte[]... parts) {
+        int length = Arrays.stream(parts).mapToInt(part -> part.length).sum();
+        byte[] out = new byte[length + 4];
+        out[0] = (byte) tag;
+        out[1] = (byte) 0x82;
+        out[2] = (byte) (length >> 8);
+        out[3] = (byte) length;
+        int at = 4;
+        for (byte[] part : parts) {
+            System.arraycopy(part, 0, out, at, part.length);
+            at += part.length;
+        }
+        return out;
+    }
+
+    private static String text(String name, Path file) throws IOException {
+        try {
+            return Files.readString(file, StandardCharsets.ISO_8859_1);
+        } catch (IOException e) {
+            throw new IOException(name + ": can't read " + file + ": " + DurableFiles.reason(e), e);
+        }
+    }
+}

@@ -1,0 +1,20 @@
+package registry.common.tls;
+
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A PEM file, or a directory of such files.
+ *
+ * @param option what names it, for messages: a key of the configuration or a flag
+ */
+public record TlsFile(String option, Path path) {
+    public static @Nullable TlsFile of(String option, @Nullable Path path) {
+        return path == null ? null : new TlsFile(option, path);
+    }
+
+    @Override
+    public String toString() {
+        return option + ": " + path;
+    }
+}

@@ -1,0 +1,63 @@
+package registry.common.util;
+
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A cache that is bounded in bytes and evicts the least recently used entries. Use it wherever a
+ * client can choose the keys. Thread-safe.
+ */
+public final class BoundedCache<K, V> {
+    /** The estimated size of the objects around a key and its value. */
+    private static final int ENTRY_OVERHEAD_BYTES = 500;
+
+    private record Entry<V>(V value, long bytes) {}
+
+    private final long maxBytes;
+    private final Map<K, Entry<V>> entries = new LinkedHashMap<>(16, 0.75f, true);
+    private long bytes;
+
+    public BoundedCache(long maxBytes) {
+        this.maxBytes = maxBytes;
+    }
+
+    public synchronized @Nullable V get(K key) {
+        Entry<V> entry = entries.get(key);
+        return entry == null ? null : entry.value();
+    }
+
+    /**
+     * Adds or replaces an entry. An entry that is larger than the whole cache is not stored.
+     *
+     * @param contentBytes the memory that the key and the value retain together
+     */
+    public synchronized void put(K key, V value, long contentBytes) {
+        var added = new Entry<>(value, contentBytes + ENTRY_OVERHEAD_BYTES);
+        Entry<V> replaced = entries.remove(key);
+        bytes -= replaced == null ? 0 : replaced.bytes();
+        if (added.bytes() > maxBytes) {
+            return;
+        }
+        entries.put(key, added);
+        bytes += added.bytes();
+        Iterator<Entry<V>> eldest = entries.values().iterator();
+        while (bytes > maxBytes) {
+            bytes -= eldest.next().bytes();
+            eldest.remove();
+        }
+    }
+
+    /** Returns a copy of the entries, least recently used first. */
+    public synchronized Map<K, V> toMap() {
+        var copy = new LinkedHashMap<K, V>();
+        entries.forEach((key, entry) -> copy.put(key, entry.value()));
+        return copy;
+    }
+
+    public synchronized void clear() {
+        entries.clear();
+        bytes = 0;
+    }
+}

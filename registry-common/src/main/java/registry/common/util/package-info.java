@@ -1,0 +1,3 @@
+/** General-purpose caches, digests and byte array helpers. */
+@org.jspecify.annotations.NullMarked
+package registry.common.util;

@@ -1,0 +1,132 @@
+package registry.common.client;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ProtocolException;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.URI;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+
+final class RegistryClientTest {
+    private static final Duration PATIENCE = Duration.ofSeconds(5);
+
+    /**
+     * The JDK sent a PUT a second time, unasked, when the connection ended before its answer: a
+     * swap that had been done was done again and refused.
+     */
+    @Test
+    void aWriteWhoseConnectionEndsWithoutAWordIsNotSentAgain() throws Exception {
+        try (var server = new ServerSocket(0, 9, InetAddress.getLoopbackAddress());
+                var client =
+                        new RegistryClient(
+                                URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
+            var requests = new AtomicInteger();
+            Thread.ofVirtual().start(() -> hangUpOnEachRequest(server, requests));
+            assertThatThrownBy(() -> client.put("/v1/kv/a?cas=1", "b".getBytes(UTF_8), PATIENCE))
+                    .isInstanceOf(IOException.class);
+            assertThatThrownBy(() -> client.put("/v1/kv/a?cas=1", new byte[0], PATIENCE))
+                    .isInstanceOf(IOException.class);
+            assertThat(requests).hasValue(2);
+        }
+    }
+
+    /** Whoever chooses a path or a token must not send requests of their own. */
+    @Test
+    void nothingBeginsALineOfItsOwn() throws Exception {
+        try (var server = new ServerSocket(0, 9, InetAddress.getLoopbackAddress())) {
+            var agent = URI.create("http://127.0.0.1:" + server.getLocalPort());
+            var requests = new AtomicInteger();
+            Thread.ofVirtual().start(() -> hangUpOnEachRequest(server, requests));
+            try (var client = new RegistryClient(agent, null);
+                    var forger = new RegistryClient(agent, "a\r\nX: b")) {
+                for (String path : List.of("/a\r\nX: b", "/a\nX: b", "/a HTTP/1.1", "/a\u0000")) {
+                    assertThatThrownBy(() -> client.get(path, PATIENCE))
+                            .isInstanceOf(ProtocolException.class);
+                }
+                assertThatThrownBy(() -> client.send("GET /a\r\n", "/", new byte[0], PATIENCE))
+                        .hasMessage("net/http: invalid method \"GET /a??\"");
+                assertThatThrownBy(() -> forger.get("/", PATIENCE))
+                        .hasMessage("net/http: invalid header field value for \"X-Consul-Token\"");
+            }
+            assertThat(requests).hasValue(0);
+        }
+    }
+
+    /** As of an agent that was started again. */
+    @Test
+    void aReadIsSentAgainWhenItsConnectionHasEndedMeanwhile() throws Exception {
+        try (var server = new ServerSocket(0, 9, InetAddress.getLoopbackAddress());
+                var client =
+                        new RegistryClient(
+                                URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
+            Thread.ofVirtual().start(() -> answerOneRequestEach(server));
+            for (int n = 0; n < 3; n++) {
+                assertThat(client.get("/v1/kv/a", PATIENCE).text()).isEqualTo("one");
+            }
+        }
+    }
+
+    private static void answerOneRequestEach(ServerSocket server) {
+        while (true) {
+            try (Socket caller = server.accept()) {
+                if (caller.getInputStream().read(new byte[4_096]) > 0) {
+                    caller.getOutputStream()
+                            .write(
+                                    "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\none"
+                                            .getBytes(UTF_8));
+                }
+            } catch (IOException closed) {
+                return;
+            }
+        }
+    }
+
+    /** The JDK throws away what a 401 says to a request whose body was streamed. */
+    @Test
+    void aRefusedWriteTellsWhy() throws Exception {
+        var server =
+                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext(
+                "/",
+                exchange -> {
+                    byte[] why =
+                            ("no: " + new String(exchange.getRequestBody().readAllBytes(), UTF_8))
+                                    .getBytes(UTF_8);
+                    exchange.sendResponseHeaders(401, why.length);
+                    exchange.getResponseBody().write(why);
+                    exchange.close();
+                });
+        server.start();
+        try (var client =
+                new RegistryClient(
+                        URI.create("http://127.0.0.1:" + server.getAddress().getPort()), null)) {
+            RegistryClient.Answer answer = client.put("/v1/acl", "me".getBytes(UTF_8), PATIENCE);
+            assertThat(answer.status()).isEqualTo(401);
+            assertThat(answer.text()).isEqualTo("no: me");
+        } finally {
+            server.stop(0);
+        }
+    }
+
+    private static void hangUpOnEachRequest(ServerSocket server, AtomicInteger requests) {
+        while (true) {
+            try (Socket caller = server.accept()) {
+                if (caller.getInputStream().read(new byte[4_096]) > 0) {
+                    requests.incrementAndGet();
+                }
+            } catch (IOException closed) {
+                return;
+            }
+        }
+    }
+}

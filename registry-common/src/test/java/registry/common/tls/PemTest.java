@@ -1,0 +1,81 @@
+package registry.common.tls;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class PemTest {
+    /** As {@code openssl ecparam -genkey} writes a key. */
+    private static final String KEY =
+            """
+            -----BEGIN EC PARAMETERS-----
+            BggqhkjOPQMBBw==
+            -----END EC PARAMETERS-----
+            -----BEGIN EC PRIVATE KEY-----
+            MHcCAQEEIO+DsWTCeAFxVvU2QYcBAn7H18/nqWR5Dr3ExwNyTq2boAoGCCqGSM49
+            AwEHoUQDQgAE95u94kZD6wm3QpdMrceyCvVH8BpNNylFR/6f/KLJkg18sg36asCs
+            lnLwaMs2fhK0kRJ+Jf4/hcu7AIt0/XCbdw==
+            -----END EC PRIVATE KEY-----
+            """;
+
+    private static final String CERTIFICATE =
+            """
+            -----BEGIN CERTIFICATE-----
+            MIIBcDCCARWgAwIBAgIUIX3AY3L16HCeMyYnihxHosT6gBgwCgYIKoZIzj0EAwIw
+            DDEKMAgGA1UEAwwBeDAgFw0yNjEyMjMxNTAzMjNaGA8yMTI2MTEyOTE1MDMyM1ow
+            DDEKMAgGA1UEAwwBeDBZMBMGByqGSM49AgEGCCqGSM49AwEHA0IABPebveJGQ+sJ
+            t0KXTK3Hsgr1R/AaTTcpRUf+n/yiyZINfLIN+mrArJZy8GjLNn4StJESfiX+P4XL
+            uwCLdP1wm3ejUzBRMB0GA1UdDgQWBBTPCMatI8MArQ8W3RjkOzr5zKLwEjAfBgNV
+            HSMEGDAWgBTPCMatI8MArQ8W3RjkOzr5zKLwEjAPBgNVHRMBAf8EBTADAQH/MAoG
+            CCqGSM49BAMCA0kAMEYCIQDJiOQoA1oLhjrQPZ+65TMMndGjKSBfUHk8W7trOa0s
+            uQIhANZ/MjH90j1N+jlTW/Ujq3ZoGzSshM4vvrBJbQSX01Yj
+            -----END CERTIFICATE-----
+            """;
+
+    private static final String LOCKED =
+            """
+            -----BEGIN EC PRIVATE KEY-----
+            Proc-Type: 4,ENCRYPTED
+            DEK-Info: AES-128-CBC,0AC8044D203ECE9E6DDDCC53A49318FC
+
+            3djYdBT/OkCJQHEN8S6dulBYljTYLbq7uwOgLHLncdi+wBehbfu9Jax64tuvfR5x
+            c7F72vt1b00sj9hBQUTElFkv1EOKbvrE6x4a8FYS+2KQf9VoWMtqsoiZpd8aIEwf
+            SSsrIhlvDU/1UhlzQBi8sKI2staGDbVnNutY77YFJeU=
+            -----END EC PRIVATE KEY-----
+            """;
+
+    @TempDir private Path dir;
+
+    private Path file(String content) throws IOException {
+        return Files.writeString(dir.resolve("x.pem"), content);
+    }
+
+    @Test
+    void aFileMayHoldOtherThingsToo() throws IOException {
+        String words = "Certificate:\n    Data: what openssl -text prints - and more\n";
+        for (String all :
+                new String[] {
+                    words + CERTIFICATE + CERTIFICATE + KEY,
+                    (KEY + words + CERTIFICATE + CERTIFICATE).replace("\n", "\r\n")
+                }) {
+            Path file = file(all);
+            assertThat(Pem.certificates("cert_file", file)).hasSize(2);
+            assertThat(Pem.key("key_file", file).getAlgorithm()).isEqualTo("EC");
+        }
+    }
+
+    @Test
+    void whatIsMissingOrLockedIsSaid() throws IOException {
+        Path key = file(KEY);
+        assertThatThrownBy(() -> Pem.certificates("cert_file", key))
+                .hasMessage("cert_file: " + key + ": no certificate in PEM form in it");
+        Path locked = file(LOCKED);
+        assertThatThrownBy(() -> Pem.key("key_file", locked))
+                .hasMessageContaining("keys with a password can't be read");
+    }
+}

@@ -1,0 +1,71 @@
+package registry.haproxy;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import registry.common.cli.Flags;
+import registry.common.os.DurableFiles;
+import registry.haproxy.catalog.CatalogWatches;
+import registry.haproxy.config.InputSchema;
+import registry.haproxy.config.RendererConfig;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.reconcile.ConfigFile;
+import registry.haproxy.reconcile.ConfigRenderer;
+import registry.haproxy.reconcile.PublishedServices;
+
+/**
+ * Validates the input, and lets HAProxy check a configuration made from it. Changes nothing that is
+ * in use.
+ */
+final class CheckCommand {
+    private CheckCommand() {}
+
+    static int run(Flags flags) throws IOException, InterruptedException {
+        if (flags.isOn("schema")) {
+            System.out.print(InputSchema.text());
+            return 0;
+        }
+        Path file = RendererMain.file(flags);
+        RendererConfig input = RendererMain.read(flags);
+        // Mistakes in rules shall be found, too, when no service publishes itself yet.
+        Map<String, Set<String>> any = new HashMap<>();
+        input.publish()
+                .forEach(rule -> any.put("check-" + any.size(), Set.of(rule.get("tag").asText())));
+        RendererConfig config = PublishedServices.complete(input, any, Map.of());
+        String problem = ConfigFile.refusal(config);
+        if (problem != null) {
+            System.err.println(file + ": " + problem);
+            return RendererMain.BAD_INPUT;
+        }
+        System.out.println(file + " is right: services=" + input.services().size());
+        var renderer = new ConfigRenderer(config);
+        config.services().stream()
+                .filter(service -> renderer.isFirst(service) && !service.singleWriter())
+                .forEach(service ->
+                        System.err.printf(
+                                "%s: warning: services.%s: \"balance first\" may choose another instance in another HAProxy; use \"single_writer: true\" instead%n",
+                                file, service.key()));
+        if (config.haproxy().masterSocket() == null
+                && config.services().stream().anyMatch(ServiceConfig::singleWriter)) {
+            System.err.printf(
+                    "%s: warning: single_writer cannot close connections in old workers without haproxy.master_socket or run -exec%n",
+                    file);
+        }
+        boolean filters = input.publish().stream().anyMatch(rule -> rule.has("filter"));
+        try {
+            // Warns of what selects nothing. Only the registry understands a filter.
+            CatalogWatches.ask(filters ? config : input);
+            return 0;
+        } catch (IOException e) {
+            String why =
+                    DurableFiles.explain(e)
+                            .replaceFirst("services\\.\\S+:check-(\\d+)", "publish[$1]");
+            boolean refused = why.contains("boolean expression");
+            String warning = refused ? "" : "warning: ";
+            System.err.println(file + ": " + warning + why);
+            return refused ? RendererMain.BAD_INPUT : 0;
+        }
+    }
+}

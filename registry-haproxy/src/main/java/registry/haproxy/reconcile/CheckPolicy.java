@@ -1,0 +1,145 @@
+package registry.haproxy.reconcile;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import registry.api.json.GoDuration;
+import registry.haproxy.config.BackendSection;
+import registry.haproxy.config.RendererConfig.CheckConfig;
+import registry.haproxy.config.RendererConfig.CheckType;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+
+/**
+ * HAProxy's health check for one backend. Each setting comes from the service's {@code check} key,
+ * then from the user's own HAProxy directives, and then from the defaults in this class.
+ *
+ * <p>The defaults treat a slow instance as alive. Five timeouts of 2 s take as long as HAProxy's
+ * own defaults need to remove an instance, while five refused connections take less than a second.
+ *
+ * @param directives lines to add to the backend section
+ * @param serverOptions options to add to each server, each preceded by a space
+ * @param isChecked whether a health check or an agent check can mark a server as down
+ */
+record CheckPolicy(
+        List<String> directives, String serverOptions, boolean isChecked, Admission admission) {
+    static final CheckPolicy NONE = new CheckPolicy(List.of(), "", false, Admission.IMMEDIATE);
+
+    private static final Duration INTERVAL = Duration.ofMillis(500);
+    private static final Duration FAST_INTERVAL = Duration.ofMillis(100);
+    private static final Duration TIMEOUT = Duration.ofSeconds(2);
+    private static final int FALL = 5;
+
+    /** With {@code rise 1}, HAProxy ends the slow start of a server when it loads saved state. */
+    private static final int RISE = 2;
+
+    private static final Pattern INTER = Pattern.compile(" inter (\\d+)([a-z]*)");
+
+    /** When a server that is added, or returns from maintenance, starts to receive traffic. */
+    enum Admission {
+        IMMEDIATE,
+        AFTER_CHECK,
+        /** After the check, or immediately if the backend has no other usable server. */
+        AFTER_CHECK_UNLESS_ALONE;
+
+        boolean waitsForCheck(boolean hasUsableServer) {
+            return this == AFTER_CHECK || this == AFTER_CHECK_UNLESS_ALONE && hasUsableServer;
+        }
+    }
+
+    /**
+     * Returns the policy of a service.
+     *
+     * @param section the service's backend, without the lines of this policy
+     * @param isGenerated false if the user wrote the section and uses {@code @servers} in it
+     */
+    static CheckPolicy of(ServiceConfig service, BackendSection section, boolean isGenerated) {
+        CheckConfig check = service.check();
+        String userOptions = section.defaultServerOptions() + " " + service.serverOptions();
+        if (check.type() == CheckType.NONE) {
+            boolean isChecked = hasOption(userOptions, "(agent-)?check");
+            return new CheckPolicy(List.of(), "", isChecked, Admission.IMMEDIATE);
+        }
+        List<String> directives = new ArrayList<>();
+        if (check.type() == CheckType.HTTP && (isGenerated || !section.definesCheck())) {
+            String host = Objects.requireNonNullElse(check.host(), service.key());
+            directives.add("option httpchk");
+            directives.add(
+                    "http-check send meth %s uri '%s' ver HTTP/1.1 hdr Host %s"
+                            .formatted(check.method(), check.path(), host));
+            directives.add("http-check expect status " + check.expect());
+        }
+        boolean isProtocolCheck = check.type() == CheckType.HTTP || !section.checkLines().isEmpty();
+        Duration timeout = check.timeout();
+        if (timeout == null && isProtocolCheck && !section.has("timeout check")) {
+            // Without "timeout check", HAProxy waits for a response for one whole interval.
+            Duration interval =
+                    Optional.ofNullable(check.interval())
+                            .or(() -> interval(userOptions))
+                            .orElse(TIMEOUT);
+            timeout = interval.compareTo(TIMEOUT) > 0 ? interval : TIMEOUT;
+        }
+        if (timeout != null) {
+            directives.add("timeout check " + ConfigRenderer.millis(timeout));
+        }
+        Admission admission = Admission.IMMEDIATE;
+        if (isProtocolCheck && !section.isHttp()) {
+            admission = Admission.AFTER_CHECK;
+        } else if (isProtocolCheck || usesTls(service, userOptions)) {
+            // Only the handshake reveals an instance with a wrong certificate.
+            admission = Admission.AFTER_CHECK_UNLESS_ALONE;
+        }
+        return new CheckPolicy(
+                List.copyOf(directives), serverOptions(service, userOptions), true, admission);
+    }
+
+    private static boolean usesTls(ServiceConfig service, String userOptions) {
+        return service.serverTls() != null || hasOption(userOptions, "(check-)?ssl");
+    }
+
+    private static String serverOptions(ServiceConfig service, String userOptions) {
+        CheckConfig check = service.check();
+        // The interval is also the timeout for connecting, which includes a TLS handshake.
+        Duration interval = usesTls(service, userOptions) ? TIMEOUT : INTERVAL;
+        Integer rise = check.rise();
+        if (rise != null && hasOption(userOptions, "slowstart")) {
+            rise = Math.max(rise, RISE);
+        }
+        return " check"
+                + option("inter", check.interval(), interval, userOptions)
+                + option("fastinter", check.fastInterval(), FAST_INTERVAL, userOptions)
+                + option("fall", check.fall(), FALL, userOptions)
+                + option("rise", rise, RISE, userOptions);
+    }
+
+    /** Users who set {@code inter} themselves get HAProxy's defaults for the other options. */
+    private static String option(
+            String name, @Nullable Object configured, Object defaultValue, String userOptions) {
+        if (configured == null && hasOption(userOptions, "(inter|" + name + ")")) {
+            return "";
+        }
+        Object value = Objects.requireNonNullElse(configured, defaultValue);
+        return " "
+                + name
+                + " "
+                + (value instanceof Duration time ? ConfigRenderer.millis(time) : value);
+    }
+
+    private static boolean hasOption(String options, String regex) {
+        return options.matches(".* " + regex + "( .*)?");
+    }
+
+    private static Optional<Duration> interval(String options) {
+        Matcher inter = INTER.matcher(options);
+        Duration last = null;
+        while (inter.find()) {
+            String unit = inter.group(2).isEmpty() ? "ms" : inter.group(2);
+            last = unit.matches("ms|s|m|h") ? GoDuration.parse(inter.group(1) + unit) : null;
+        }
+        return Optional.ofNullable(last);
+    }
+}

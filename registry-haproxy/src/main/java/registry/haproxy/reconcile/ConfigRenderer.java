@@ -1,0 +1,564 @@
+package registry.haproxy.reconcile;
+
+import java.lang.module.ModuleDescriptor.Version;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import registry.common.util.Sha256;
+import registry.haproxy.catalog.DesiredServer;
+import registry.haproxy.config.BackendSection;
+import registry.haproxy.config.ConfigTemplate;
+import registry.haproxy.config.Printable;
+import registry.haproxy.config.RendererConfig;
+import registry.haproxy.config.RendererConfig.BindTls;
+import registry.haproxy.config.RendererConfig.FrontendConfig;
+import registry.haproxy.config.RendererConfig.HaproxyConfig;
+import registry.haproxy.config.RendererConfig.Mode;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.runtime.AdminSocket;
+import registry.haproxy.runtime.HaproxyVersion;
+
+/**
+ * Writes the complete haproxy.cfg. The servers in it are the present members, in the slots they
+ * have in the running process, so that a restart of HAProxy alone is right from its first request.
+ */
+public final class ConfigRenderer {
+    /** How a file of ours begins. */
+    static final String MARK = "# Written by registry-haproxy";
+
+    /** The weight of a server with an agent check, of which the agent reports a percentage. */
+    static final int AGENT_WEIGHT = 100;
+
+    /** Answers what no route matches, after all rules of the user. */
+    private static final String NO_ROUTE = "no-route:";
+
+    private static final Pattern FIRST = Pattern.compile("(?m)^\\s*balance\\s+first\\b");
+
+    private static final Pattern CHOICE = Pattern.compile("\\s*(use|default)_backend\\s.*");
+
+    /** The order of the file where the user gives none. */
+    private static final ConfigTemplate WHOLE =
+            new ConfigTemplate("\nglobal\n@global\n\ndefaults\n@defaults\n@frontends");
+
+    private final RendererConfig config;
+    private final Version haproxyVersion;
+    private final Map<String, ServiceConfig> services = new LinkedHashMap<>();
+    private final RouteMaps routes;
+    private final ConfigTemplate template;
+    private final Map<String, String> places;
+    private final boolean ownStateFile;
+    private final boolean forbidsWarnings;
+
+    /** What HAProxy reads beside our file. */
+    private final String others;
+
+    /** All global lines but our own. */
+    private final List<String> global;
+
+    private Map<String, String> settings = Map.of();
+    private final Map<String, BackendSection> sections = new HashMap<>();
+    private final Map<String, CheckPolicy> checks = new HashMap<>();
+
+    private RequestForwarding forwarding = new RequestForwarding(List.of(), "");
+
+    private Map<String, Integer> versionOf = Map.of();
+    private long version;
+
+    /** Writes for the HAProxy that is installed here. */
+    public ConfigRenderer(RendererConfig config) {
+        this(
+                config,
+                HaproxyVersion.ofProgram(config.haproxy().binary()).orElse(HaproxyVersion.OLDEST));
+    }
+
+    /**
+     * @param haproxyVersion of the HAProxy that will read the file
+     */
+    ConfigRenderer(RendererConfig config, Version haproxyVersion) {
+        this.config = config;
+        this.haproxyVersion = haproxyVersion;
+        this.routes = RouteMaps.of(config);
+        config.services().forEach(service -> services.put(service.key(), service));
+        this.template =
+                Objects.requireNonNullElse(config.haproxy().template(), WHOLE)
+                        .with(services.keySet())
+                        .withSections(RequestForwarding::prepareSection)
+                        .withInternalSections();
+        this.places = template.places();
+        this.others = ConfigFile.others(config.haproxy());
+        this.global =
+                Stream.of(
+                                new ConfigTemplate(others).global(),
+                                template.global(),
+                                config.haproxy().global())
+                        .flatMap(List::stream)
+                        .map(raw -> raw.replaceFirst("#.*", "").strip().replaceAll("\\s+", " "))
+                        .toList();
+        this.ownStateFile = isGiven("server-state-file");
+        this.forbidsWarnings = isGiven("zero-warning");
+        // The first rendering lacks the lines that depend on the sections, which are read from it.
+        String userText = text();
+        this.settings = ConfigTemplate.settings(userText);
+        services.forEach((key, service) -> {
+            var section = BackendSection.of(settings.getOrDefault(key, ""));
+            sections.put(key, section);
+            checks.put(key, CheckPolicy.of(service, section, "backend".equals(places.get(key))));
+        });
+        this.forwarding = new RequestForwarding(sections.values(), userText);
+    }
+
+    /** All that HAProxy reads, but for the servers. */
+    String text() {
+        return others + render(0, Map.of());
+    }
+
+    public RendererConfig config() {
+        return config;
+    }
+
+    @Nullable ServiceConfig service(String backend) {
+        return services.get(backend);
+    }
+
+    public boolean isFirst(ServiceConfig service) {
+        return FIRST.matcher(settings.getOrDefault(service.key(), "")).find();
+    }
+
+    /** Whether connections end as soon as their server is down. */
+    boolean endsWhenDown(ServiceConfig service) {
+        return addedOptions(service).contains(" on-marked-down shutdown-sessions");
+    }
+
+    private BackendSection section(String key) {
+        return sections.getOrDefault(key, BackendSection.EMPTY);
+    }
+
+    CheckPolicy check(ServiceConfig service) {
+        return checks.getOrDefault(service.key(), CheckPolicy.NONE);
+    }
+
+    /** Returns the comment that marks the backend of a removed service. */
+    static String removedMark(ServiceConfig service) {
+        return "# The service " + service.key() + " was removed. Its backend is draining.";
+    }
+
+    /** Returns the state file that the configuration with these servers refers to. */
+    Path stateFile(Map<String, List<Optional<DesiredServer>>> slots) {
+        var servers = new StringBuilder();
+        for (ServiceConfig service : services.values()) {
+            servers.append(service.key());
+            for (PlacedServer server :
+                    PlacedServer.of(service, slots.getOrDefault(service.key(), List.of()))) {
+                if (server.member().isPresent()) {
+                    servers.append(ServerLine.of(server.name(), server.id(), server.member()));
+                }
+            }
+        }
+        return StateFiles.path(
+                config.haproxy(), servers.toString().getBytes(StandardCharsets.UTF_8));
+    }
+
+    /**
+     * Returns whether a slot may get another address. With {@code http-reuse never}, an idle server
+     * connection belongs to its client. Before 3.2, HAProxy neither reports such a connection nor
+     * stops using it when the address of its server changes.
+     */
+    boolean canReuseSlots(ServiceConfig service) {
+        return service.dynamic()
+                || isAtLeast("3.2")
+                || !lastDirective(service, "http-reuse").equals("http-reuse never");
+    }
+
+    /** Returns whether a server that is added at run time would lack its dynamic cookie. */
+    boolean omitsDynamicCookie(ServiceConfig service) {
+        return !isAtLeast("3.2") && lastDirective(service, "cookie").matches(".* dynamic( .*)?");
+    }
+
+    private String lastDirective(ServiceConfig service, String keyword) {
+        return section(service.key()).last(keyword).orElse("");
+    }
+
+    /** Returns whether HAProxy fails to start if loading the configuration causes a warning. */
+    boolean forbidsWarnings() {
+        return forbidsWarnings;
+    }
+
+    RouteMaps routes() {
+        return routes;
+    }
+
+    Version haproxyVersion() {
+        return haproxyVersion;
+    }
+
+    boolean isAtLeast(String version) {
+        return haproxyVersion.compareTo(Version.parse(version)) >= 0;
+    }
+
+    /**
+     * Identifies the structure: everything except which instance is in which slot. Equal structures
+     * have equal versions, also after a restart of the companion. Positive and below 2^48; the last
+     * byte is 0, and others there stand for the same structure.
+     */
+    public long version(Map<String, Integer> slots) {
+        if (version == 0 || !slots.equals(versionOf)) {
+            Map<String, List<Optional<DesiredServer>>> empty = new HashMap<>();
+            slots.forEach(
+                    (key, count) -> empty.put(key, Collections.nCopies(count, Optional.empty())));
+            var text = new StringBuilder(render(0, empty));
+            // Those of a dynamic server are in no line as long as there is none.
+            services.values().forEach(service -> text.append(options(service)));
+            byte[] bytes = text.toString().getBytes(StandardCharsets.UTF_8);
+            version = Math.max(1, Long.parseLong(Sha256.hex(bytes, 5), 16)) << 8;
+            versionOf = slots;
+        }
+        return version;
+    }
+
+    public static boolean isSameStructure(long version, long other) {
+        return version >>> 8 == other >>> 8;
+    }
+
+    /** All that holds for each server of the service alike, with a blank before each option. */
+    private String options(ServiceConfig service) {
+        String text = settings.getOrDefault(service.key(), "") + service.serverOptions();
+        String weight = text.contains("agent-check") ? " weight " + AGENT_WEIGHT : "";
+        // The hash is else made of the servers' ids, and another HAProxy has others.
+        boolean hasKey = text.contains("hash-type consistent") && isAtLeast("3.0");
+        return weight
+                + (hasKey ? " hash-key addr-port" : "")
+                + check(service).serverOptions()
+                + ServerLine.options(service);
+    }
+
+    /**
+     * The same for a server that is added at run time. HAProxy gives it nothing of {@code
+     * default-server}; it has an address, so that nothing is to be resolved.
+     */
+    String addedOptions(ServiceConfig service) {
+        return section(service.key())
+                        .defaultServerOptions()
+                        .replaceAll(" (init-addr|resolvers|resolve-[a-z]+) +\\S+|[^ -~]|[;\"']", "")
+                + options(service);
+    }
+
+    public String render(long version, Map<String, List<Optional<DesiredServer>>> slots) {
+        var out = new StringBuilder(4096);
+        out.append(MARK + " from ").append(config.file());
+        out.append(": changes made here are overwritten.\n");
+        Path stateFile = stateFile(slots);
+        out.append(template.render((word, key) -> lines(word, key, version, stateFile, slots)));
+        if (out.indexOf("default_backend " + NO_ROUTE) > 0) {
+            out.append(
+                    """
+
+                    backend no-route:
+                        mode http
+                        http-request return status 404 content-type text/plain string "no route\\n"
+                    """);
+        }
+        // In a chroot, the old worker could not reach the path that the local peer is bound to.
+        return global("chroot .*").isPresent()
+                ? out.toString()
+                : StickTables.addLocalPeer(
+                        out.toString(), bind(StickTables.PEERS + ":"), isAtLeast("3.1"));
+    }
+
+    /**
+     * Writes the frontends through which HAProxy connects to itself.
+     *
+     * @param isolated whether they can have a {@code defaults} section of their own
+     */
+    private void internalFrontends(StringBuilder out, boolean isolated) {
+        Set<String> standbys = new HashSet<>();
+        services.values().forEach(service -> standbys.add(service.standby()));
+        for (ServiceConfig standby : services.values()) {
+            if (standbys.contains(standby.key())) {
+                internalFrontend(out, standby.key() + ":standby", standby.mode(), standby.key());
+                line(out, "default_backend " + standby.key());
+            }
+        }
+        for (RequestForwarding.Frontend frontend : forwarding.frontends()) {
+            internalFrontend(out, frontend.name(), frontend.mode(), frontend.name());
+            forwarding.frontendLines(frontend).forEach(directive -> line(out, directive));
+        }
+        if (isolated && !out.isEmpty()) {
+            out.insert(0, "defaults\n").append('\n');
+        }
+    }
+
+    private void internalFrontend(StringBuilder out, String name, Mode mode, String socket) {
+        frontend(out, name, mode);
+        line(out, bind(socket) + " accept-proxy");
+        // The frontend that has the real client enforces the timeouts.
+        line(out, "timeout client 24d");
+    }
+
+    /** What stands for a directive of a template. */
+    private String lines(
+            String word,
+            @Nullable String key,
+            long version,
+            Path stateFile,
+            Map<String, List<Optional<DesiredServer>>> slots) {
+        var out = new StringBuilder();
+        switch (word) {
+            case "global" -> global(out, version, stateFile);
+            case "defaults" -> defaults(out);
+            case "frontends" -> frontends(out);
+            case "isolated", "internal" -> internalFrontends(out, word.equals("isolated"));
+            case "rules" -> forwardingRules(out, Objects.requireNonNull(key));
+            default -> {
+                ServiceConfig service = Objects.requireNonNull(services.get(key));
+                if (word.equals("backend")) {
+                    backend(out, service);
+                } else {
+                    check(service).directives().forEach(directive -> line(out, directive));
+                }
+                servers(out, service, stateFile, slots.getOrDefault(key, List.of()));
+            }
+        }
+        return out.toString();
+    }
+
+    private void forwardingRules(StringBuilder out, String key) {
+        RequestForwarding.rules(key, section(key)).forEach(rule -> line(out, rule));
+    }
+
+    /** Whether HAProxy sends a request of this backend to another server when it is cut. */
+    boolean isRetried(String key) {
+        return "backend".equals(places.get(key));
+    }
+
+    private void frontends(StringBuilder out) {
+        config.frontends().stream()
+                .filter(shared -> !shared.bind().isEmpty())
+                .forEach(shared -> shared(out, shared));
+        config.services().stream()
+                .filter(service -> !service.bind().isEmpty())
+                .forEach(service -> frontend(out, service));
+    }
+
+    private void global(StringBuilder out, long version, Path stateFile) {
+        HaproxyConfig haproxy = config.haproxy();
+        if (haproxy.maxConnections() != null) {
+            unlessGiven(out, "maxconn", "maxconn " + haproxy.maxConnections());
+            // HAProxy counts a file descriptor for each unused slot. Without this line it would
+            // exit, instead of logging a warning, if that estimate exceeds the process's limit.
+            unlessGiven(out, "(no )?strict-limits", "no strict-limits");
+        }
+        AdminSocket.missing(haproxy.socket(), global)
+                .ifPresent(socket ->
+                        line(
+                                out,
+                                "stats socket "
+                                        + socket
+                                        + " mode 600 level admin expose-fd listeners"));
+        if (others.isEmpty()) {
+            unlessGiven(out, "stats timeout", "stats timeout 30s");
+            // Bounds the life of the workers that a reload has replaced.
+            unlessGiven(out, "(hard-stop-after|mworker-max-reloads)", "hard-stop-after 1h");
+        }
+        unlessGiven(out, "server-state-file", "server-state-file " + stateFile);
+        line(out, "set-var proc.cfgver int(" + version + ")");
+        haproxy.global().forEach(raw -> line(out, raw));
+    }
+
+    /**
+     * Adds a global line unless the user has one of the same meaning.
+     *
+     * @param pattern of how that begins
+     */
+    private void unlessGiven(StringBuilder out, String pattern, String line) {
+        if (!isGiven(pattern)) {
+            line(out, line);
+        }
+    }
+
+    private boolean isGiven(String pattern) {
+        return global(pattern + "( .*)?").isPresent();
+    }
+
+    /** The last line of the user's global sections that matches. */
+    private Optional<String> global(String pattern) {
+        return global.stream().filter(raw -> raw.matches(pattern)).reduce((_, last) -> last);
+    }
+
+    private void defaults(StringBuilder out) {
+        HaproxyConfig haproxy = config.haproxy();
+        line(out, "timeout connect " + millis(haproxy.timeout().connect()));
+        line(out, "timeout client " + millis(haproxy.timeout().client()));
+        line(out, "timeout server " + millis(haproxy.timeout().server()));
+        line(out, "timeout http-request 10s");
+        line(out, "timeout queue 5s");
+        line(out, "timeout http-keep-alive 10s");
+        line(out, "option redispatch 1");
+        line(out, "retries 3");
+        haproxy.defaults().forEach(raw -> line(out, raw));
+    }
+
+    /**
+     * Looks for the longest prefix of the path under the host itself, then under its domain, then
+     * under any host.
+     */
+    private void shared(StringBuilder out, FrontendConfig shared) {
+        String lookUp = ",concat(,txn.route_path,/),map_beg(" + config.mapFile(shared.key()) + ")";
+        String unless = " unless { var(txn.route) -m found }";
+        frontend(out, shared.key(), Mode.HTTP);
+        shared.bind().forEach(bind -> line(out, "bind " + bind + tls(shared.tls(), Mode.HTTP)));
+        Predicate<String> chooses = raw -> CHOICE.matcher(raw).matches();
+        shared.frontend().stream().filter(chooses.negate()).forEach(raw -> line(out, raw));
+        line(out, "http-request set-var(txn.route_host) req.hdr(host),field(1,:),lower");
+        line(out, "http-request set-var(txn.route_path) path");
+        line(out, "http-request set-var(txn.route) var(txn.route_host)" + lookUp);
+        String domain = "var(txn.route_host),regsub(^[^.]*,*)";
+        line(out, "http-request set-var(txn.route) " + domain + lookUp + unless);
+        line(out, "http-request set-var(txn.route) str(*)" + lookUp + unless);
+        List<String> choices = shared.frontend().stream().filter(chooses).toList();
+        choices.forEach(raw -> line(out, raw));
+        line(out, "use_backend %[var(txn.route)] if { var(txn.route) -m found }");
+        if (choices.stream().noneMatch(raw -> raw.strip().startsWith("default"))) {
+            String service = shared.defaultService();
+            line(out, "default_backend " + (service == null ? NO_ROUTE : service));
+        }
+    }
+
+    private static String tls(@Nullable BindTls tls, Mode mode) {
+        if (tls == null) {
+            return "";
+        }
+        var text = new StringBuilder(" ssl crt ").append(tls.certificate());
+        String alpn = tls.alpn() == null && mode == Mode.HTTP ? "h2,http/1.1" : tls.alpn();
+        if (alpn != null && !alpn.isEmpty()) {
+            text.append(" alpn ").append(alpn);
+        }
+        if (tls.clientCa() != null) {
+            text.append(" ca-file ").append(tls.clientCa()).append(" verify required");
+        }
+        return text + (tls.options().isEmpty() ? "" : " " + tls.options());
+    }
+
+    /**
+     * Begins a frontend. HAProxy 3.3 refuses one with the name of a backend, and that is the key of
+     * its service. No key has a colon.
+     */
+    private void frontend(StringBuilder out, String key, Mode mode) {
+        String name = services.containsKey(key) ? key + ":in" : key;
+        out.append("\nfrontend ").append(name).append('\n');
+        line(out, mode(mode));
+        if (mode == Mode.HTTP && isAtLeast("2.4.12")) {
+            // A reload would close idle connections, in each of which a request may be on its way.
+            line(out, "option idle-close-on-response");
+        }
+    }
+
+    private static String mode(Mode mode) {
+        return "mode " + (mode == Mode.HTTP ? "http" : "tcp");
+    }
+
+    private void frontend(StringBuilder out, ServiceConfig service) {
+        frontend(out, service.key(), service.mode());
+        service.bind()
+                .forEach(bind -> line(out, "bind " + bind + tls(service.tls(), service.mode())));
+        service.frontend().forEach(raw -> line(out, raw));
+        line(out, "default_backend " + service.key());
+    }
+
+    /**
+     * A socket for requests of another backend, or of another worker. It has a file: with an
+     * abstract one HAProxy 2.6 ends when it can't load a configuration.
+     *
+     * @param folder as HAProxy finds it at that point
+     */
+    private String entrance(String folder, String name) {
+        String whole = config.haproxy().config() + " " + name;
+        String hash = Sha256.hex(whole.getBytes(StandardCharsets.UTF_8), 4);
+        return folder + "/registry-" + hash + ".sock";
+    }
+
+    private String bind(String name) {
+        String owner = global("(user|uid) .*").map(line -> " " + line).orElse("");
+        return "bind " + entrance(sockets(), name) + " mode 600" + owner;
+    }
+
+    private String sockets() {
+        return global("chroot .*")
+                .map(line -> line.substring("chroot ".length()))
+                .orElse(String.valueOf(config.haproxy().socket().getParent()));
+    }
+
+    /** Leads to {@link #bind}. */
+    private String internalAddress(String key) {
+        String folder = global("chroot .*").isPresent() ? "" : sockets();
+        return "unix@" + entrance(folder, key) + " send-proxy-v2 no-ssl ";
+    }
+
+    private void backend(StringBuilder out, ServiceConfig service) {
+        out.append("\nbackend ").append(service.key()).append('\n');
+        if (service.removed()) {
+            line(out, removedMark(service));
+        }
+        line(out, mode(service.mode()));
+        line(out, "balance " + service.balance());
+        if (service.mode() == Mode.HTTP) {
+            RequestForwarding.skipRules(section(service.key())).forEach(rule -> line(out, rule));
+            line(out, "retry-on conn-failure empty-response response-timeout");
+            // What is not idempotent must not be sent twice; a refused connection is still tried
+            // elsewhere.
+            line(out, "http-request disable-l7-retry if METH_POST or { method PATCH }");
+        }
+        forwardingRules(out, service.key());
+        check(service).directives().forEach(directive -> line(out, directive));
+        service.backend().forEach(raw -> line(out, raw));
+    }
+
+    private void servers(
+            StringBuilder out,
+            ServiceConfig service,
+            Path stateFile,
+            List<Optional<DesiredServer>> slots) {
+        line(out, "load-server-state-from-file " + (ownStateFile ? "local" : "global"));
+        if (ownStateFile) {
+            line(out, "server-state-file-name " + stateFile);
+        }
+        String options = options(service);
+        for (PlacedServer server : PlacedServer.of(service, slots)) {
+            line(out, ServerLine.of(server.name(), server.id(), server.member()) + options);
+        }
+        if (service.standby() != null) {
+            String server = "server " + service.backup() + " " + internalAddress(service.standby());
+            line(out, server + "backup id " + (SlotLayout.MOST + 1));
+        }
+        forwarding
+                .servers(section(service.key()), this::internalAddress)
+                .forEach(directive -> line(out, directive));
+    }
+
+    static String millis(Duration duration) {
+        return duration.toMillis() + "ms";
+    }
+
+    private static void line(StringBuilder out, String text) {
+        for (int at = 0; at < text.length(); at++) {
+            if (text.charAt(at) < ' ' || text.charAt(at) == 127) {
+                throw new IllegalStateException(
+                        "control character in a line of the configuration: "
+                                + Printable.quoted(text));
+            }
+        }
+        out.append("    ").append(text).append('\n');
+    }
+}

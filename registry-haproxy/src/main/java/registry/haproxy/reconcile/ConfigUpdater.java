@@ -1,0 +1,159 @@
+package registry.haproxy.reconcile;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import registry.haproxy.catalog.DesiredServer;
+import registry.haproxy.config.RendererConfig.HaproxyConfig;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.runtime.RuntimeApi;
+import registry.haproxy.runtime.RuntimeApi.Session;
+import registry.haproxy.runtime.Slot;
+
+/**
+ * Keeps HAProxy's files current, so that HAProxy can be restarted or reloaded at any time. The
+ * engine's thread renders them. Writing, validating and reloading run in the background, because
+ * they take seconds in a large configuration and must not delay server changes.
+ */
+final class ConfigUpdater {
+    private final RuntimeApi worker;
+    private final Reloader reloader;
+    private final SlotLayout slotLayout;
+    private final ServerStates states;
+    private final BackgroundTask task = new BackgroundTask("config-updater", this::step);
+
+    /** The arguments of {@link Reloader#step}, and the inputs of {@code wanted}. */
+    private record Target(Inputs inputs, RenderedConfig wanted, @Nullable RenderedConfig running) {}
+
+    private record Inputs(
+            ConfigRenderer renderer,
+            long version,
+            Map<String, List<Optional<DesiredServer>>> places) {}
+
+    private volatile @Nullable Target target;
+
+    /** The target of the last step that completed. */
+    private volatile @Nullable Target written;
+
+    /** The inputs of the last rendering, whose result is reused while they stay the same. */
+    private @Nullable Inputs lastInputs;
+
+    private @Nullable RenderedConfig lastRendered;
+
+    /** The inputs of the last configuration that HAProxy was seen to run. */
+    private @Nullable Inputs loadedInputs;
+
+    ConfigUpdater(
+            HaproxyConfig haproxy, RuntimeApi worker, Reloader reloader, SlotLayout slotLayout) {
+        this.worker = worker;
+        this.reloader = reloader;
+        this.slotLayout = slotLayout;
+        this.states = new ServerStates(new StateFiles(haproxy).readCurrent());
+    }
+
+    /** Records the check state of the running servers. */
+    void observe(Map<String, List<Slot>> servers) {
+        states.observe(servers);
+    }
+
+    /**
+     * Writes the files for an HAProxy that is not running. Blocks until they are written.
+     *
+     * @param complete whether the instances of all services are known
+     */
+    void prepareStart(ConfigRenderer renderer, long version, boolean complete) throws IOException {
+        target = null;
+        renderer.routes().save(renderer.config().haproxy().config());
+        reloader.prepareStart(render(inputs(renderer, version, Map.of())), complete);
+    }
+
+    /**
+     * Renders the files for a running HAProxy, and schedules a write if they have changed.
+     *
+     * @param loaded the version that HAProxy runs
+     */
+    void update(
+            ConfigRenderer renderer, long version, long loaded, Map<String, List<Slot>> actual) {
+        RenderedConfig running = null;
+        if (reloader.rejection() != null && loadedInputs != null) {
+            running = render(inputs(loadedInputs.renderer(), loadedInputs.version(), actual));
+        }
+        Inputs inputs = inputs(renderer, version, actual);
+        var next = new Target(inputs, render(inputs), running);
+        if (loaded == version) {
+            loadedInputs = inputs;
+        }
+        if (!next.equals(target)) {
+            target = next;
+            task.request();
+        }
+    }
+
+    /** Schedules a step that advances a reload, or repairs files that were changed by hand. */
+    void requestStep() {
+        task.request();
+    }
+
+    /** Returns whether a step has completed with the service's servers as last rendered. */
+    boolean isWritten(ServiceConfig service) {
+        Target wanted = target;
+        Target done = written;
+        return wanted != null
+                && done != null
+                && Objects.equals(
+                        wanted.inputs().places().get(service.key()),
+                        done.inputs().places().get(service.key()));
+    }
+
+    /** Returns the error of the last step, or null if it succeeded. */
+    @Nullable String failure() {
+        return task.failure();
+    }
+
+    /** Waits for the scheduled steps. */
+    void finish() throws InterruptedException {
+        task.finish();
+    }
+
+    private Inputs inputs(ConfigRenderer renderer, long version, Map<String, List<Slot>> actual) {
+        return new Inputs(
+                renderer, version, slotLayout.places(renderer.config().services(), actual));
+    }
+
+    private RenderedConfig render(Inputs inputs) {
+        ConfigRenderer renderer = inputs.renderer();
+        long version = inputs.version();
+        Map<String, List<Optional<DesiredServer>>> places = inputs.places();
+        RenderedConfig cached = inputs.equals(lastInputs) ? lastRendered : null;
+        lastInputs = inputs;
+        lastRendered =
+                new RenderedConfig(
+                        version,
+                        cached == null ? renderer.render(version, places) : cached.text(),
+                        cached == null ? renderer.stateFile(places) : cached.stateFile(),
+                        states.render(renderer, places));
+        return lastRendered;
+    }
+
+    private void step() throws IOException {
+        Target current = target;
+        if (current == null) {
+            return;
+        }
+        ConfigRenderer renderer = current.inputs().renderer();
+        renderer.routes().save(renderer.config().haproxy().config());
+        Session session;
+        try {
+            session = worker.connect();
+        } catch (IOException e) {
+            return; // The engine reports that HAProxy is not running.
+        }
+        try (session) {
+            reloader.step(current.wanted(), current.running(), Engine.version(session), session);
+        }
+        written = current;
+    }
+}

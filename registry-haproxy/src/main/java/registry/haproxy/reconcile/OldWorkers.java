@@ -1,0 +1,199 @@
+package registry.haproxy.reconcile;
+
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.haproxy.catalog.DesiredState;
+import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.runtime.Master;
+import registry.haproxy.runtime.RuntimeApi.Session;
+import registry.haproxy.runtime.Slot;
+
+/**
+ * Closes connections in the workers that earlier reloads have replaced. An old worker runs no
+ * health checks and rejects server commands, so its connections are closed one by one, at the time
+ * when the current worker would close them.
+ *
+ * <p>HAProxy 2.6 may drop connections of a worker that is queried while it exits. Old workers are
+ * therefore queried only at startup, to learn which instances they use, and when connections to an
+ * instance must be closed. Not thread-safe.
+ */
+final class OldWorkers {
+    private static final Logger LOG = LoggerFactory.getLogger(OldWorkers.class);
+
+    /** A row of {@code show sess} that has a server. */
+    private static final Pattern SESSION =
+            Pattern.compile("(?m)^(0x[0-9a-f]+): .* be=(\\S+) srv=([^<\\s]\\S*) ");
+
+    private record Server(String backend, Endpoint endpoint) {}
+
+    /** An instance to which an old worker may have connections. */
+    private static final class Tracked {
+        /** Its service as last configured. */
+        ServiceConfig service;
+
+        /** When it left the current worker, in nanoseconds; null while it is in service. */
+        @Nullable Long leftAt;
+
+        /** The current worker at the time when its connections were closed; 0 if they were not. */
+        long closedUnder;
+
+        Tracked(ServiceConfig service) {
+            this.service = service;
+        }
+    }
+
+    private final DesiredState desired;
+    private final Map<Server, Tracked> tracked = new HashMap<>();
+    private boolean hasReadOldWorkers;
+
+    OldWorkers(DesiredState desired) {
+        this.desired = desired;
+    }
+
+    /**
+     * Closes the connections that are due.
+     *
+     * @param worker the PID of the current worker
+     * @param current all servers of the current worker, by backend
+     * @param isLoaded whether the current worker runs the configuration of {@code renderer}
+     * @param now in nanoseconds
+     */
+    void closeDueConnections(
+            Master master,
+            long worker,
+            ConfigRenderer renderer,
+            Map<String, List<Slot>> current,
+            boolean isLoaded,
+            long now)
+            throws IOException {
+        Map<Server, Slot> slots = track(renderer, current);
+        if (!hasReadOldWorkers) {
+            for (long pid : master.look().oldExcept(worker)) {
+                track(renderer, servers(master.worker(pid)));
+            }
+            hasReadOldWorkers = true;
+        }
+        Set<Server> due = new HashSet<>();
+        tracked.forEach((server, entry) -> {
+            Slot slot = slots.get(server);
+            boolean isRemoved = entry.service.removed() && isLoaded;
+            if (slot != null && slot.isInService() && !isRemoved) {
+                entry.leftAt = null;
+            } else if (entry.leftAt == null) {
+                entry.leftAt = now;
+            }
+            if (!isDue(renderer, server.endpoint(), entry, slot, now)) {
+                entry.closedUnder = 0;
+            } else if (entry.closedUnder == 0
+                    || entry.leftAt != null && entry.closedUnder != worker) {
+                // The worker that was current at the last closing may have been replaced before
+                // it closed its own connections to an instance that has left.
+                due.add(server);
+            }
+        });
+        if (!due.isEmpty()) {
+            closeInAll(master, worker, due);
+        }
+        tracked.forEach((server, entry) -> {
+            if (due.contains(server)) {
+                entry.closedUnder = worker;
+            }
+        });
+        tracked.entrySet()
+                .removeIf(
+                        one -> one.getValue().closedUnder != 0 && !slots.containsKey(one.getKey()));
+    }
+
+    /** Returns whether connections will be due when a drain time has passed. */
+    boolean isDraining() {
+        return tracked.values().stream()
+                .anyMatch(one -> one.leftAt != null && one.closedUnder == 0);
+    }
+
+    private boolean isDue(
+            ConfigRenderer renderer,
+            Endpoint endpoint,
+            Tracked entry,
+            @Nullable Slot slot,
+            long now) {
+        ServiceConfig service = entry.service;
+        if (entry.leftAt != null && now - entry.leftAt >= service.drain().toNanos()) {
+            return true;
+        }
+        if (slot != null && slot.isInService() && slot.isUp()) {
+            return false;
+        }
+        return renderer.endsWhenDown(service)
+                || desired.expired(service).contains(endpoint)
+                || slot != null
+                        && UnresponsiveServers.isUnresponsive(renderer, desired, service, slot);
+    }
+
+    /** Starts tracking the servers of configured services, and returns them by address. */
+    private Map<Server, Slot> track(ConfigRenderer renderer, Map<String, List<Slot>> backends) {
+        Map<Server, Slot> found = new HashMap<>();
+        backends.forEach((backend, slots) -> {
+            ServiceConfig service = renderer.service(backend);
+            for (Slot slot : slots) {
+                if (slot.isUnused()) {
+                    continue;
+                }
+                var server = new Server(backend, slot.endpoint());
+                found.merge(server, slot, (first, second) -> first.isInService() ? first : second);
+                if (service != null) {
+                    tracked.computeIfAbsent(server, _ -> new Tracked(service)).service = service;
+                }
+            }
+        });
+        return found;
+    }
+
+    /** Returns the servers of a worker; empty if the worker has exited in the meantime. */
+    private static Map<String, List<Slot>> servers(Session worker) throws IOException {
+        String reply = worker.send("show servers state");
+        return reply.startsWith("Can't find the target PID") ? Map.of() : Slot.parse(reply);
+    }
+
+    /** A worker that does not respond must not keep the connections of the other workers open. */
+    private static void closeInAll(Master master, long worker, Set<Server> due) throws IOException {
+        IOException failure = null;
+        for (long pid : master.look().oldExcept(worker)) {
+            try {
+                close(master.worker(pid), pid, due);
+            } catch (IOException e) {
+                failure = e;
+            }
+        }
+        if (failure != null) {
+            throw failure;
+        }
+    }
+
+    private static void close(Session worker, long pid, Set<Server> due) throws IOException {
+        Set<String> names = new HashSet<>();
+        servers(worker)
+                .forEach((backend, slots) ->
+                        slots.stream()
+                                .filter(slot -> due.contains(new Server(backend, slot.endpoint())))
+                                .forEach(slot -> names.add(backend + "/" + slot.name())));
+        if (names.isEmpty()) {
+            return;
+        }
+        LOG.info("closing connections in old worker: pid={} servers={}", pid, names);
+        for (MatchResult session : SESSION.matcher(worker.send("show sess")).results().toList()) {
+            if (names.contains(session.group(2) + "/" + session.group(3))) {
+                worker.send("shutdown session " + session.group(1));
+            }
+        }
+    }
+}

@@ -1,0 +1,33 @@
+package registry.haproxy.reconcile;
+
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import registry.haproxy.catalog.DesiredServer;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.runtime.Slot;
+
+/**
+ * A {@code server} line of the generated configuration.
+ *
+ * @param member empty for an unused slot
+ */
+record PlacedServer(String name, int id, Optional<DesiredServer> member) {
+    /** Assigns names and IDs to the result of {@link SlotLayout#places}. */
+    static List<PlacedServer> of(ServiceConfig service, List<Optional<DesiredServer>> slots) {
+        List<PlacedServer> servers = new ArrayList<>();
+        Set<String> names = new HashSet<>();
+        for (int number = 1; number <= slots.size(); number++) {
+            Optional<DesiredServer> member = slots.get(number - 1);
+            if (!service.dynamic()) {
+                servers.add(new PlacedServer("srv" + number, number, member));
+            } else if (member.isPresent()) {
+                String name = Slot.name(member.get(), names);
+                servers.add(new PlacedServer(name, Slot.ADDED + number, member));
+            }
+        }
+        return servers;
+    }
+}

@@ -1,0 +1,252 @@
+package registry.haproxy.reconcile;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.common.os.DurableFiles;
+import registry.haproxy.catalog.DesiredState;
+import registry.haproxy.config.BackendSection;
+import registry.haproxy.config.ConfigTemplate;
+import registry.haproxy.config.RendererConfig;
+import registry.haproxy.config.RendererConfig.CheckType;
+import registry.haproxy.config.RendererConfig.Mode;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.StoredServices;
+import registry.haproxy.runtime.Master;
+
+/**
+ * Keeps the backend of a removed or renamed service until it has drained. Old workers still have
+ * connections to its instances, and they forward the last request of each idle client to it.
+ *
+ * <ol>
+ *   <li>A service that disappears from the configuration is added back without its frontend and
+ *       routes, marked as {@link ServiceConfig#removed}. It still follows the registry. If it has
+ *       no usable instance, requests go to the service that has taken over all of its routes and
+ *       addresses.
+ *   <li>{@link OldWorkers} closes its connections when {@code drain} has passed.
+ *   <li>The service is dropped after that, as soon as no old worker can have an idle client.
+ * </ol>
+ *
+ * <p>The services are stored in the data directory, so that a removal is also detected across a
+ * restart. Thread-safe.
+ */
+public final class RemovedServices implements Runnable {
+    private static final Logger LOG = LoggerFactory.getLogger(RemovedServices.class);
+    private static final Duration EXPIRY_INTERVAL = Duration.ofSeconds(1);
+
+    /** Directives that decide which server gets a request, and how HAProxy connects to it. */
+    private static final List<String> KEPT_DIRECTIVES =
+            List.of(
+                    "balance",
+                    "hash-type",
+                    "cookie",
+                    "dynamic-cookie-key",
+                    "timeout server",
+                    "timeout tunnel");
+
+    private final Path file;
+    private final ConfigFile configFile;
+    private final DesiredState desired;
+    private final @Nullable Master master;
+    private final Consumer<RendererConfig> changed;
+
+    /** When each removed service was first seen as removed in haproxy.cfg, in nanoseconds. */
+    private final Map<String, Long> drainingSince = new HashMap<>();
+
+    private RendererConfig configured;
+    private List<ServiceConfig> served = List.of();
+
+    /**
+     * @param master null if HAProxy has no master socket
+     * @param changed receives each configuration, extended by the services that are draining
+     */
+    public RemovedServices(
+            RendererConfig config,
+            DesiredState desired,
+            @Nullable Master master,
+            Consumer<RendererConfig> changed) {
+        this.file = config.dataDir().resolve("services.json");
+        this.configFile = new ConfigFile(config.haproxy());
+        this.configured = config;
+        this.desired = desired;
+        this.master = master;
+        this.changed = changed;
+        try {
+            served = StoredServices.read(file);
+        } catch (IOException e) {
+            LOG.warn("failed to read previous services: error=\"{}\"", DurableFiles.explain(e));
+        }
+    }
+
+    /** Switches to a new configuration. Runs {@code haproxy -c} if services are draining. */
+    public synchronized void replace(RendererConfig next) {
+        configured = next;
+        Set<String> keys = keys(next.services());
+        List<ServiceConfig> removed =
+                served.stream()
+                        .filter(service -> !keys.contains(service.key()))
+                        .filter(service ->
+                                !desired.known(service.key()).isEmpty()
+                                        || successor(service).isPresent())
+                        .toList();
+        try {
+            serve(removed.isEmpty() ? removed : drainingBackends(removed));
+        } catch (IOException e) {
+            LOG.warn("failed to keep removed backends: error=\"{}\"", DurableFiles.explain(e));
+            serve(List.of());
+        }
+    }
+
+    private List<ServiceConfig> drainingBackends(List<ServiceConfig> removed) throws IOException {
+        Map<String, String> sections = ConfigTemplate.settings(configFile.text());
+        // The user may have kept the section and given it static servers.
+        Set<String> taken = ConfigTemplate.settings(new ConfigRenderer(configured).text()).keySet();
+        List<ServiceConfig> backends = new ArrayList<>();
+        for (ServiceConfig service : removed) {
+            String section = sections.get(service.key());
+            if (section != null && !taken.contains(service.key())) {
+                ServiceConfig backend =
+                        service.removed()
+                                ? service
+                                : asRemoved(service, BackendSection.of(section));
+                String standby = successor(service).orElse(null);
+                backends.add(
+                        StoredServices.edit(
+                                backend,
+                                json -> json.put("backup", standby).put("standby", standby)));
+            }
+        }
+        // A removed backend may refer to a deleted file. That must not block the new configuration.
+        String error = backends.isEmpty() ? null : ConfigFile.refusal(extended(backends));
+        if (error != null && ConfigFile.refusal(configured) == null) {
+            throw new IOException(error);
+        }
+        return backends;
+    }
+
+    /** Returns the key of the HTTP service that now receives all requests of a removed one. */
+    private Optional<String> successor(ServiceConfig removed) {
+        Set<String> entries = entries(removed);
+        Predicate<ServiceConfig> isSuccessor =
+                removed.removed()
+                        ? service -> service.key().equals(removed.standby())
+                        : service -> !entries.isEmpty() && entries(service).containsAll(entries);
+        return configured.services().stream()
+                .filter(service -> removed.mode() == Mode.HTTP && service.mode() == Mode.HTTP)
+                .filter(isSuccessor)
+                .map(ServiceConfig::key)
+                .findFirst();
+    }
+
+    /** Returns the addresses and routes through which clients reach a service. */
+    private static Set<String> entries(ServiceConfig service) {
+        Set<String> entries = new HashSet<>(service.bind());
+        service.routes()
+                .forEach(route ->
+                        route.keys().forEach(key -> entries.add(route.frontend() + " " + key)));
+        return entries;
+    }
+
+    /** Rules are not copied from the section, because the old worker has already applied them. */
+    private static ServiceConfig asRemoved(ServiceConfig service, BackendSection section) {
+        return StoredServices.edit(
+                service,
+                json -> {
+                    json.remove(List.of("bind", "tls", "route", "frontend"));
+                    json.put("removed", true).put("mode", section.isHttp() ? "http" : "tcp");
+                    if (service.check().type() == CheckType.HTTP) {
+                        // The request of the check is among the copied lines.
+                        json.withObject("/check").put("type", "tcp");
+                    }
+                    ArrayNode lines = json.putArray("backend");
+                    KEPT_DIRECTIVES.forEach(words -> section.last(words).ifPresent(lines::add));
+                    section.lines("default-server").forEach(lines::add);
+                    section.checkLines().forEach(lines::add);
+                });
+    }
+
+    /** Drops drained services until the thread is interrupted. */
+    @Override
+    public void run() {
+        try {
+            while (true) {
+                Thread.sleep(EXPIRY_INTERVAL);
+                try {
+                    dropDrained();
+                } catch (IOException e) {
+                    LOG.debug("failed to check removed backends: error=\"{}\"", e.toString());
+                }
+            }
+        } catch (InterruptedException e) {
+            // The process is stopping.
+        }
+    }
+
+    private synchronized void dropDrained() throws IOException {
+        List<ServiceConfig> removed = served.stream().filter(ServiceConfig::removed).toList();
+        if (removed.isEmpty()) {
+            return;
+        }
+        String text = configFile.text();
+        long now = System.nanoTime();
+        List<ServiceConfig> draining = new ArrayList<>();
+        for (ServiceConfig service : removed) {
+            // Draining starts with the reload, which an invalid configuration can delay.
+            if (text.contains(ConfigRenderer.removedMark(service))) {
+                drainingSince.putIfAbsent(service.key(), now);
+            }
+            Duration age = Duration.ofNanos(now - drainingSince.getOrDefault(service.key(), now));
+            Duration overdue = age.minus(service.drain()).minus(EXPIRY_INTERVAL);
+            if (!overdue.isPositive() || mayHaveIdleClients(overdue)) {
+                draining.add(service);
+            } else {
+                LOG.info("removed backend has drained: service={}", service.key());
+            }
+        }
+        if (draining.size() < removed.size()) {
+            serve(draining);
+        }
+    }
+
+    private boolean mayHaveIdleClients(Duration sinceDrained) throws IOException {
+        return sinceDrained.compareTo(configured.haproxy().timeout().client()) < 0
+                && (master == null || !master.look().old().isEmpty());
+    }
+
+    private void serve(List<ServiceConfig> removed) {
+        RendererConfig config = extended(removed);
+        served = config.services();
+        drainingSince.keySet().retainAll(keys(removed));
+        changed.accept(config);
+        try {
+            StoredServices.write(file, served);
+        } catch (IOException e) {
+            LOG.warn("failed to store services: error=\"{}\"", DurableFiles.explain(e));
+        }
+    }
+
+    private RendererConfig extended(List<ServiceConfig> removed) {
+        List<ServiceConfig> services =
+                Stream.concat(configured.services().stream(), removed.stream()).toList();
+        return configured.with(configured.dataDir(), services, configured.unpublishedServices());
+    }
+
+    private static Set<String> keys(List<ServiceConfig> services) {
+        return services.stream().map(ServiceConfig::key).collect(Collectors.toSet());
+    }
+}

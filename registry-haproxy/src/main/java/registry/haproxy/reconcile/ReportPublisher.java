@@ -1,0 +1,208 @@
+package registry.haproxy.reconcile;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.common.client.RegistryClient;
+import registry.common.client.UrlQuery;
+import registry.api.json.Json;
+import registry.haproxy.config.Printable;
+
+/**
+ * Keeps the report of {@link StatusBoard} under {@code registry-haproxy/} in the key-value store of
+ * the registry. A session holds the key for as long as the companion and the node of its agent
+ * live. The last report stays, so that a companion that has ended is missed.
+ */
+public final class ReportPublisher implements Runnable {
+    private static final Logger LOG = LoggerFactory.getLogger(ReportPublisher.class);
+    private static final Duration LOOK = Duration.ofSeconds(1);
+    private static final Duration AFTER_FAILURE = Duration.ofSeconds(2);
+    private static final Duration PATIENCE = Duration.ofSeconds(3);
+    private static final byte[] SESSION =
+            """
+            {"Name":"registry-haproxy","TTL":"10s","Behavior":"release","LockDelay":"0s"}\
+            """
+                    .getBytes(StandardCharsets.UTF_8);
+    private static final long RENEW_NANOS = Duration.ofSeconds(6).toNanos();
+
+    /** How exact the time of the last report is when nothing changes. */
+    private static final long REPEAT_NANOS = Duration.ofMinutes(1).toNanos();
+
+    private static final int MAX_SERVICES = 500;
+    private static final int MAX_DIFFERENCES = 20;
+
+    private final Path dataDir;
+    private final Supplier<List<RegistryClient>> agents;
+    private final Supplier<JsonNode> report;
+
+    /** Empty while there is none. */
+    private String session = "";
+
+    /** Of the agent that took the first report, normally this node's own. */
+    private String node = "";
+
+    private long renewedAt;
+    private JsonNode published = Json.mapper().createObjectNode();
+    private ObjectNode lastBounded = Json.mapper().createObjectNode();
+    private JsonNode lastReport = lastBounded;
+    private byte[] written = {};
+    private long publishedAt;
+    private boolean failing;
+
+    /**
+     * @param agents the first one that takes the report counts
+     * @param report the present one
+     */
+    public ReportPublisher(
+            Path dataDir, Supplier<List<RegistryClient>> agents, Supplier<JsonNode> report) {
+        this.dataDir = dataDir;
+        this.agents = agents;
+        this.report = report;
+    }
+
+    /** Publishes what changes, at most once a second, until the thread is interrupted. */
+    @Override
+    public void run() {
+        try {
+            while (true) {
+                Thread.sleep(publish() ? LOOK : AFTER_FAILURE);
+            }
+        } catch (InterruptedException e) {
+            // The companion ends.
+        }
+    }
+
+    private boolean publish() throws InterruptedException {
+        String why = "there is no agent";
+        for (RegistryClient agent : agents.get()) {
+            try {
+                publish(agent);
+                failing = false;
+                return true;
+            } catch (IOException | UncheckedIOException e) {
+                why = agent.agent() + ": " + e.getMessage();
+            }
+        }
+        if (!failing) {
+            LOG.info("the registry does not take what HAProxy does: {}", Printable.of(why));
+            failing = true;
+        }
+        return false;
+    }
+
+    private void publish(RegistryClient agent) throws IOException, InterruptedException {
+        if (session.isEmpty()) {
+            session = Json.tree(put(agent, "/v1/session/create", SESSION)).path("ID").asText();
+            if (node.isEmpty()) {
+                byte[] info = agent.get("/v1/session/info/" + session, PATIENCE).body();
+                node = Json.tree(info).path(0).path("Node").asText();
+            }
+            renewedAt = System.nanoTime();
+            published = Json.mapper().createObjectNode();
+        } else if (System.nanoTime() - renewedAt > RENEW_NANOS) {
+            put(agent, "/v1/session/renew/" + session, new byte[0]);
+            renewedAt = System.nanoTime();
+            if (!Arrays.equals(agent.get(key() + "?raw", PATIENCE).body(), written)) {
+                published = Json.mapper().createObjectNode(); // restored data holds an earlier one
+            }
+        }
+        ObjectNode now = boundedReport().put("node", node);
+        if (now.equals(published) && System.nanoTime() - publishedAt < REPEAT_NANOS) {
+            return;
+        }
+        written = Json.write(now.deepCopy().put("reportedAt", Instant.now().toString()));
+        String acquire = key() + "?acquire=" + session;
+        String taken = new String(put(agent, acquire, written), StandardCharsets.UTF_8);
+        if (!taken.strip().equals("true")) {
+            // Of an earlier companion that was killed.
+            JsonNode holder = Json.tree(agent.get(key(), PATIENCE).body()).path(0).path("Session");
+            put(agent, "/v1/session/destroy/" + holder.asText(), new byte[0]);
+            throw new IOException("another session held the key");
+        }
+        published = now;
+        publishedAt = System.nanoTime();
+    }
+
+    /** Returns the bounded form of the current report, which is copied only when it is new. */
+    @SuppressWarnings("ReferenceEquality")
+    private ObjectNode boundedReport() {
+        JsonNode current = report.get();
+        if (current != lastReport) {
+            lastReport = current;
+            lastBounded = bounded(current);
+        }
+        return lastBounded;
+    }
+
+    /** As much as a value takes, without what changes all the time. */
+    static ObjectNode bounded(JsonNode report) {
+        ObjectNode bounded = report.deepCopy();
+        bounded.remove("errors");
+        ArrayNode services = bounded.withArray("services");
+        bounded.put("omittedServices", cut(services, MAX_SERVICES));
+        for (JsonNode service : services) {
+            int more = cut((ArrayNode) service.get("differences"), MAX_DIFFERENCES);
+            ((ObjectNode) service)
+                    .put("omittedDifferences", more)
+                    .remove(List.of("lastResponseAt", "servers"));
+        }
+        return bounded;
+    }
+
+    /** Returns how many were left out. */
+    private static int cut(ArrayNode list, int most) {
+        int more = Math.max(0, list.size() - most);
+        for (int left = 0; left < more; left++) {
+            list.remove(most);
+        }
+        return more;
+    }
+
+    /** Two companions never share a data folder. */
+    private String key() {
+        return UrlQuery.path("/v1/kv/registry-haproxy/", node + dataDir.toAbsolutePath());
+    }
+
+    private byte[] put(RegistryClient agent, String path, byte[] body)
+            throws IOException, InterruptedException {
+        RegistryClient.Answer answer = agent.put(path, body, PATIENCE);
+        if (!answer.isOk()) {
+            session = answer.status() == 404 ? "" : session;
+            throw new IOException("status " + answer.status() + ": " + answer.text().strip());
+        }
+        return answer.body();
+    }
+
+    /**
+     * Tells that no report follows; after {@link #run} has ended.
+     *
+     * @param wanted whether the companion ends because somebody wants it to, so that nobody misses
+     *     its reports
+     */
+    public void withdraw(boolean wanted) {
+        if (!session.isEmpty()) {
+            try {
+                RegistryClient agent = agents.get().getFirst();
+                if (wanted) {
+                    agent.send("DELETE", key(), new byte[0], PATIENCE);
+                }
+                put(agent, "/v1/session/destroy/" + session, new byte[0]);
+            } catch (IOException e) {
+                LOG.debug("the report ends with its session: {}", e.toString());
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+}

@@ -1,0 +1,257 @@
+package registry.haproxy.reconcile;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import registry.haproxy.config.BackendSection;
+import registry.haproxy.config.RendererConfig.Mode;
+
+/**
+ * The directives with which an old worker forwards requests to the current worker.
+ *
+ * <p>After a reload, an idle client connection stays with the old worker for one more request. That
+ * worker runs no checks and accepts no server changes, so the current worker must choose the
+ * server. The request passes through its backend twice, and every effect must happen once:
+ *
+ * <ol>
+ *   <li>The old worker applies the rules and writes the log line, because only it knows the
+ *       client's connection. It ignores persistence, and sends the request to a UNIX socket.
+ *   <li>An internal frontend of the current worker removes the internal headers and selects the
+ *       backend, which skips its rules, applies persistence and chooses a server.
+ * </ol>
+ */
+final class RequestForwarding {
+    /**
+     * The prefix of the internal frontends. No name derived from a service has two colons in a row.
+     */
+    private static final String PREFIX = "forwarded::";
+
+    private static final String IS_FORWARDED = "{ fe_name -m beg " + PREFIX + " }";
+    private static final String MUST_FORWARD = "{ var(txn.registry_forward) -m found }";
+
+    /** The options with which a backend adds a header to each request. */
+    private static final List<String> HEADER_OPTIONS =
+            List.of("option forwardfor", "option originalto");
+
+    /** The options with which a frontend accepts requests that it would otherwise reject. */
+    private static final List<String> LENIENT_OPTIONS =
+            List.of(
+                    "option accept-invalid-http-request",
+                    "option accept-unsafe-violations-in-http-request");
+
+    /** For each rule set, the action that skips its remaining rules. */
+    private static final List<String> SKIP_ACTIONS =
+            List.of(
+                    "tcp-request content accept",
+                    "http-request allow",
+                    "http-response allow",
+                    "http-after-response allow");
+
+    /**
+     * An internal frontend.
+     *
+     * @param isIpv6 whether it serves IPv6 clients; {@code option forwardfor} excepts one network
+     * @param waits whether it delays requests until the old worker has handed over its stick tables
+     */
+    record Frontend(boolean isIpv6, boolean waits) {
+        String name() {
+            return PREFIX + (isIpv6 ? "ipv6" : "main") + (waits ? "-sticky" : "");
+        }
+
+        /** In HTTP mode, HAProxy does not delay a request that it has received completely. */
+        Mode mode() {
+            return waits ? Mode.TCP : Mode.HTTP;
+        }
+    }
+
+    private final List<String> headerOptions;
+    private final List<String> lenientOptions;
+    private final List<Frontend> frontends;
+
+    /**
+     * @param sections the backends of all services
+     * @param configText all text that HAProxy reads
+     */
+    RequestForwarding(Collection<BackendSection> sections, String configText) {
+        List<BackendSection> forwarding =
+                sections.stream().filter(RequestForwarding::appliesTo).toList();
+        headerOptions =
+                HEADER_OPTIONS.stream()
+                        .filter(option -> forwarding.stream().anyMatch(one -> one.has(option)))
+                        .toList();
+        frontends = forwarding.stream().flatMap(this::frontends).distinct().toList();
+        BackendSection all = BackendSection.of(configText);
+        lenientOptions = LENIENT_OPTIONS.stream().filter(all::has).toList();
+    }
+
+    /**
+     * Unlike {@code http-request redirect}, {@code redirect} cannot be skipped in the second pass.
+     */
+    private static boolean appliesTo(BackendSection section) {
+        return section.isHttp() && !section.has("redirect");
+    }
+
+    /**
+     * Prepares a section of the template for forwarded requests. A {@code defaults} section, or one
+     * with {@code @servers}, gets a rule to skip each rule set that it uses. The latter also gets
+     * an {@code @rules} directive that stands for {@link #rules}.
+     */
+    static void prepareSection(List<String> lines) {
+        int servers = indexOf(lines, "@servers");
+        if (servers < 0 && indexOf(lines, "defaults") != 0) {
+            return;
+        }
+        if (servers > 0) {
+            String key = lines.get(servers).strip().split("[\\s#]+", -1)[1];
+            insertBefore(lines, "http-request|use_backend|use-server|@servers", "@rules " + key);
+        }
+        for (String action : SKIP_ACTIONS) {
+            insertBefore(lines, ruleSet(action).replace(" ", "\\s+"), "    " + skipRule(action));
+        }
+    }
+
+    /**
+     * Inserts a line before the first match, if there is one. It goes as late as possible, because
+     * HAProxy warns about rule sets that are out of order, but not into a conditional block.
+     */
+    private static void insertBefore(List<String> lines, String regex, String line) {
+        if (indexOf(lines, regex) >= 0) {
+            lines.add(indexOf(lines, regex + "|\\.if"), line);
+        }
+    }
+
+    private static int indexOf(List<String> lines, String regex) {
+        Predicate<String> matches = Pattern.compile("^\\s*(" + regex + ")(\\s|$)").asPredicate();
+        return IntStream.range(0, lines.size())
+                .filter(at -> matches.test(lines.get(at)))
+                .findFirst()
+                .orElse(-1);
+    }
+
+    /** Returns the rules with which forwarded requests skip the rules of a generated backend. */
+    static List<String> skipRules(BackendSection section) {
+        return SKIP_ACTIONS.stream()
+                .filter(action -> section.has(ruleSet(action)))
+                .map(RequestForwarding::skipRule)
+                .toList();
+    }
+
+    private static String ruleSet(String action) {
+        return action.substring(0, action.lastIndexOf(' '));
+    }
+
+    private static String skipRule(String action) {
+        return action + " if " + IS_FORWARDED;
+    }
+
+    /** Returns the rules that mark a request for forwarding. They precede the backend's own. */
+    static List<String> rules(String backend, BackendSection section) {
+        if (!appliesTo(section)) {
+            return List.of();
+        }
+        List<String> lines = new ArrayList<>();
+        lines.add(
+                "http-request set-var(txn.registry_forward) bool(1) if { stopping } !"
+                        + IS_FORWARDED);
+        String condition = " if " + MUST_FORWARD;
+        lines.add("http-request set-header registry-backend " + backend + condition);
+        section.last("cookie")
+                .flatMap(RequestForwarding::preserveCookie)
+                .ifPresent(rule -> lines.add(rule + condition));
+        return lines;
+    }
+
+    /**
+     * Returns a rule that compensates for what the old worker removes from a persistence cookie.
+     */
+    private static Optional<String> preserveCookie(String directive) {
+        List<String> words = List.of(directive.replace("\"", "").split(" "));
+        if (words.size() < 2) {
+            return Optional.empty();
+        }
+        String name = words.get(1);
+        if (words.contains("prefix")) {
+            // Each pass removes one "SERVER~" prefix from the value.
+            return Optional.of(
+                    "http-request replace-header cookie '^(.*; *)?%s=([^~;]*~)(.*)' '\\1%s=\\2\\2\\3'"
+                            .formatted(name, name));
+        }
+        return words.contains("insert") && words.contains("indirect")
+                ? Optional.of(
+                        "http-request set-header registry-cookie \"%s=%%[req.cook(%s)]\""
+                                .formatted(name, name))
+                : Optional.empty();
+    }
+
+    /**
+     * Returns the lines that send the requests of a backend to the current worker.
+     *
+     * @param address returns the address of an internal frontend, with its server options
+     */
+    List<String> servers(BackendSection section, UnaryOperator<String> address) {
+        if (!appliesTo(section)) {
+            return List.of();
+        }
+        // Load balancing must not choose these servers. Maintenance also keeps them out of the
+        // metrics, but it needs force-persist, under which the old worker would delete the
+        // persistence cookie from the response.
+        boolean hasCookie = section.has("cookie");
+        String options =
+                (hasCookie ? "weight 0" : "disabled")
+                        + " no-check no-agent-check non-stick maxconn 0 id ";
+        List<String> lines = new ArrayList<>();
+        lines.add((hasCookie ? "ignore" : "force") + "-persist if { stopping } !" + IS_FORWARDED);
+        for (Frontend frontend : frontends(section).toList()) {
+            String server = frontend.isIpv6() ? "present-worker6" : "present-worker";
+            String family = frontend.isIpv6() ? " { src -m sub : }" : "";
+            int id = SlotLayout.MOST + (frontend.isIpv6() ? 3 : 2);
+            lines.add("use-server " + server + " if " + MUST_FORWARD + family);
+            lines.add("server " + server + " " + address.apply(frontend.name()) + options + id);
+        }
+        return lines;
+    }
+
+    /** Returns the internal frontends of a backend, in the order in which they are considered. */
+    private Stream<Frontend> frontends(BackendSection section) {
+        boolean waits = section.has("stick on") || section.has("stick match");
+        var main = new Frontend(false, waits);
+        return headerOptions.isEmpty()
+                ? Stream.of(main)
+                : Stream.of(new Frontend(true, waits), main);
+    }
+
+    /** Returns the internal frontends of all backends. */
+    List<Frontend> frontends() {
+        return frontends;
+    }
+
+    /** Returns the directives of an internal frontend, other than its mode and address. */
+    List<String> frontendLines(Frontend frontend) {
+        List<String> lines = new ArrayList<>(lenientOptions);
+        // The exception of a frontend also applies to the same option in the backend.
+        String everyClient = frontend.isIpv6() ? "::/0" : "0.0.0.0/0";
+        headerOptions.forEach(option -> lines.add(option + " except " + everyClient));
+        if (frontend.waits()) {
+            lines.add("tcp-request inspect-delay 1s");
+            lines.add("tcp-request content switch-mode http if WAIT_END");
+        }
+        """
+        no log
+        http-request disable-l7-retry unless { method GET HEAD }
+        http-request set-var(txn.backend) req.hdr(registry-backend)
+        http-request add-header cookie %[req.fhdr(registry-cookie)] if { req.fhdr(registry-cookie) -m reg =. }
+        http-request del-header registry-backend
+        http-request del-header registry-cookie
+        use_backend %[var(txn.backend)]
+        """
+                .lines()
+                .forEach(lines::add);
+        return lines;
+    }
+}

@@ -1,0 +1,186 @@
+package registry.haproxy.reconcile;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import registry.haproxy.catalog.DesiredServer;
+import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.config.RendererConfig.CheckType;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.runtime.Change;
+import registry.haproxy.runtime.Slot;
+
+/**
+ * The last known check state of each instance, from which HAProxy's server state file is built.
+ *
+ * <p>HAProxy matches saved state by server name, and a saved port overrides the configured one. The
+ * output of {@code show servers state} is therefore not saved as it is. Each line is built for a
+ * server of the generated configuration, from the state last seen at that server's address. The
+ * format is described under {@code show servers state} in HAProxy's management guide, section 9.3.
+ *
+ * <p>Not thread-safe.
+ */
+final class ServerStates {
+    /** The optional columns are omitted, because they would override the configuration. */
+    static final String HEADER =
+            """
+            1
+            # be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight \
+            srv_iweight srv_time_since_last_change srv_check_status srv_check_result \
+            srv_check_health srv_check_state srv_agent_state bk_f_forced_id srv_f_forced_id \
+            srv_fqdn srv_port srvrecord
+            """;
+
+    private static final int RUNNING = 2;
+    private static final int CHECK_CONFIGURED_AND_ENABLED = 0x06;
+
+    private Map<String, List<Slot>> lastKnown;
+
+    /** Starts from the contents of the state file of an earlier run, which may be empty. */
+    ServerStates(String saved) {
+        try {
+            lastKnown = Slot.parse(saved);
+        } catch (IOException e) {
+            lastKnown = Map.of();
+        }
+    }
+
+    /** Records the servers of the running HAProxy, by backend. */
+    void observe(Map<String, List<Slot>> servers) {
+        lastKnown = servers;
+    }
+
+    /**
+     * Returns the commands that pass failed checks on to a new worker. Its state file lacks the
+     * checks that failed in the previous worker while the configuration was loading.
+     */
+    static List<Change> missedFailures(
+            ConfigRenderer renderer,
+            Map<String, List<Slot>> previous,
+            Map<String, List<Slot>> current) {
+        List<Change> changes = new ArrayList<>();
+        for (ServiceConfig service : renderer.config().services()) {
+            if (service.check().type() == CheckType.NONE) {
+                continue;
+            }
+            Set<Endpoint> failed =
+                    previous.getOrDefault(service.key(), List.of()).stream()
+                            .filter(slot ->
+                                    slot.isInService() && !slot.isUp() && slot.hasFailedCheck())
+                            .map(Slot::endpoint)
+                            .collect(Collectors.toSet());
+            current.getOrDefault(service.key(), List.of()).stream()
+                    .filter(slot -> slot.isUp() && failed.contains(slot.endpoint()))
+                    .forEach(slot -> changes.add(Change.markDown(service.key(), slot)));
+        }
+        return changes;
+    }
+
+    /** Returns the state file for the configuration that is rendered from the same arguments. */
+    String render(ConfigRenderer renderer, Map<String, List<Optional<DesiredServer>>> places) {
+        var out = new StringBuilder(HEADER);
+        for (ServiceConfig service : renderer.config().services()) {
+            CheckPolicy check = renderer.check(service);
+            Map<Endpoint, Slot> known = known(renderer, service);
+            List<Optional<DesiredServer>> slots = places.getOrDefault(service.key(), List.of());
+            boolean hasUsableServer =
+                    slots.stream()
+                            .flatMap(Optional::stream)
+                            .filter(member -> !member.draining())
+                            .map(member -> known.get(member.endpoint()))
+                            .anyMatch(slot -> slot != null && slot.isUp());
+            boolean startsDown = check.admission().waitsForCheck(hasUsableServer);
+            for (PlacedServer server : PlacedServer.of(service, slots)) {
+                if (server.member().isEmpty()) {
+                    continue;
+                }
+                DesiredServer member = server.member().get();
+                Slot slot = known.get(member.endpoint());
+                // Without a check, nothing would bring a server back that is saved as down.
+                if (slot == null ? startsDown : slot.isUp() || check.isChecked()) {
+                    appendLine(
+                            out, service.key(), server, member, slot, renderer.forbidsWarnings());
+                }
+            }
+        }
+        return out.toString();
+    }
+
+    /** Returns the servers in service by address, taken from its old backend after a rename. */
+    private Map<Endpoint, Slot> known(ConfigRenderer renderer, ServiceConfig service) {
+        List<Slot> slots = lastKnown.get(service.key());
+        if (slots == null) {
+            slots =
+                    renderer.config().services().stream()
+                            .filter(old -> old.removed() && old.service().equals(service.service()))
+                            .flatMap(old -> lastKnown.getOrDefault(old.key(), List.of()).stream())
+                            .toList();
+        }
+        Map<Endpoint, Slot> known = new HashMap<>();
+        for (Slot slot : slots) {
+            if (slot.isInService()) {
+                known.put(slot.endpoint(), slot);
+            }
+        }
+        return known;
+    }
+
+    /**
+     * @param slot the last known state, or null for a server that must wait for its first check
+     */
+    private static void appendLine(
+            StringBuilder out,
+            String backend,
+            PlacedServer server,
+            DesiredServer member,
+            @Nullable Slot slot,
+            boolean forbidsWarnings) {
+        int admin = member.draining() ? Slot.FORCED_DRAIN : 0;
+        int weight = member.draining() ? 0 : member.weight();
+        int configuredWeight = weight;
+        if (slot != null && slot.isAgentEnabled() && !member.draining()) {
+            admin = slot.admin() & (Slot.FORCED_MAINTENANCE | Slot.FORCED_DRAIN);
+            weight = slot.weight();
+            configuredWeight = ConfigRenderer.AGENT_WEIGHT;
+        }
+        int state = slot == null ? 0 : slot.operational();
+        if (forbidsWarnings) {
+            // HAProxy warns about every saved state other than running or maintenance. A server in
+            // maintenance is put back into service like a new one.
+            admin = state == 0 ? Slot.FORCED_MAINTENANCE : 0;
+            state = RUNNING;
+        }
+        // HAProxy ignores all check results of a server whose saved check status is 0.
+        int checkStatus = Math.max(1, slot == null ? 0 : slot.checkStatus());
+        Object[] fields = {
+            slot == null ? 0 : slot.backendId(),
+            backend,
+            server.id(),
+            server.name(),
+            member.endpoint().addressText(),
+            state,
+            admin,
+            weight,
+            configuredWeight,
+            // Only a slow start needs the age, which would change the file every second.
+            slot != null && slot.isWarmingUp() ? slot.sinceChange() : 0,
+            checkStatus,
+            // HAProxy derives the check result and the health counter from the state.
+            "0 0",
+            CHECK_CONFIGURED_AND_ENABLED,
+            slot == null ? 0 : slot.savedAgentState(),
+            "0 1 -",
+            member.endpoint().port()
+        };
+        for (Object field : fields) {
+            out.append(field).append(' ');
+        }
+        out.append("-\n");
+    }
+}

@@ -1,0 +1,256 @@
+package registry.haproxy.reconcile;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import registry.haproxy.catalog.DesiredServer;
+import registry.haproxy.catalog.DesiredState;
+import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.reconcile.CheckPolicy.Admission;
+import registry.haproxy.runtime.Change;
+import registry.haproxy.runtime.RuntimeApi;
+import registry.haproxy.runtime.Slot;
+import registry.haproxy.runtime.Statistics;
+
+/**
+ * The changes from what a backend serves to what it should serve.
+ *
+ * @param outs first, in all backends
+ * @param ins with outs at their end if the backend would be empty otherwise
+ * @param frees last
+ * @param unplaced members without a slot
+ */
+public record SlotPlan(
+        ServiceConfig service,
+        List<Change> outs,
+        List<Change> ins,
+        List<Change> frees,
+        List<DesiredServer> unplaced) {
+    // An instance that flaps finds its old slot, needing one command in place of four.
+    private static final long LINGER_SECONDS = 2;
+
+    /**
+     * Plans for the backends that HAProxy has. Where the registry has not answered for a service
+     * yet, HAProxy's own state stays.
+     */
+    public static List<SlotPlan> all(
+            ConfigRenderer renderer,
+            DesiredState desired,
+            Map<String, List<Slot>> actual,
+            RuntimeApi.Session session) {
+        List<SlotPlan> plans = new ArrayList<>();
+        Predicate<Slot> isConnected = Statistics.isConnected(session);
+        // Before, deleting a server could end HAProxy. There the next reload leaves them out.
+        boolean canDelete = renderer.isAtLeast("3.0.6");
+        for (ServiceConfig service : renderer.config().services()) {
+            List<Slot> slots = actual.get(service.key());
+            if (slots == null) {
+                continue;
+            }
+            Set<Endpoint> up =
+                    slots.stream()
+                            .filter(slot -> slot.isInService() && slot.isUp())
+                            .map(Slot::endpoint)
+                            .collect(Collectors.toSet());
+            Optional<List<DesiredServer>> members = desired.members(service, up::contains);
+            if (members.isEmpty()) {
+                continue;
+            }
+            String options = service.dynamic() ? renderer.addedOptions(service) : "";
+            Set<Endpoint> expired = desired.expired(service);
+            Admission admission = renderer.check(service).admission();
+            if (!renderer.canReuseSlots(service)) {
+                slots = withoutRetired(slots, members.get(), isConnected);
+            }
+            SlotPlan plan =
+                    of(
+                            service,
+                            options,
+                            canDelete,
+                            admission,
+                            members.get(),
+                            expired,
+                            slots,
+                            isConnected);
+            if (service.dynamic() && renderer.omitsDynamicCookie(service)) {
+                plan.ins.replaceAll(change -> change.withDynamicCookie(service.key()));
+            }
+            plans.add(plan);
+        }
+        return plans;
+    }
+
+    /** Omits the slots that have finished draining, so that they keep their address. */
+    private static List<Slot> withoutRetired(
+            List<Slot> slots, List<DesiredServer> members, Predicate<Slot> isConnected) {
+        Set<Endpoint> wanted =
+                members.stream().map(DesiredServer::endpoint).collect(Collectors.toSet());
+        return slots.stream()
+                .filter(slot ->
+                        slot.isInService()
+                                || slot.isUnused()
+                                || wanted.contains(slot.endpoint())
+                                || isConnected.test(slot))
+                .toList();
+    }
+
+    boolean isDone() {
+        return outs.isEmpty() && ins.isEmpty() && frees.isEmpty() && unplaced.isEmpty();
+    }
+
+    /** Whether members without a slot may find one in the next pass. */
+    boolean isMakingRoom() {
+        return !unplaced.isEmpty() && !outs.isEmpty();
+    }
+
+    /**
+     * Outs of all services first: a server that fails requests is worse than one that is missing.
+     */
+    public static List<Change> changes(List<SlotPlan> plans) {
+        return Stream.<Function<SlotPlan, List<Change>>>of(
+                        SlotPlan::outs, SlotPlan::ins, SlotPlan::frees)
+                .flatMap(part -> plans.stream().map(part).flatMap(List::stream))
+                .toList();
+    }
+
+    /**
+     * @param options of servers that are added
+     * @param canDelete whether servers that were added may be deleted
+     * @param members no two with the same endpoint
+     * @param expired instances that have had their time to drain: what they still have is ended
+     * @param slots as HAProxy reports them now
+     * @param isConnected whether anybody is still connected to a slot; asked only about slots that
+     *     are out of service
+     */
+    static SlotPlan of(
+            ServiceConfig service,
+            String options,
+            boolean canDelete,
+            Admission admission,
+            List<DesiredServer> members,
+            Set<Endpoint> expired,
+            List<Slot> slots,
+            Predicate<Slot> isConnected) {
+        Map<Endpoint, DesiredServer> wanted = new LinkedHashMap<>();
+        members.forEach(member -> wanted.put(member.endpoint(), member));
+        Map<Endpoint, Slot> homes = homes(slots, wanted.keySet());
+        var plan =
+                new SlotPlan(
+                        service,
+                        new ArrayList<>(),
+                        new ArrayList<>(),
+                        new ArrayList<>(),
+                        new ArrayList<>());
+        boolean hasUsableServer = slots.stream().anyMatch(slot -> stays(slot, wanted));
+        boolean waitsForCheck = admission.waitsForCheck(hasUsableServer);
+        boolean skipsCheck = admission == Admission.AFTER_CHECK_UNLESS_ALONE && !hasUsableServer;
+        List<Slot> idle = new ArrayList<>();
+        for (Slot slot : slots) {
+            DesiredServer member = wanted.get(slot.endpoint());
+            if (member != null && slot.equals(homes.get(slot.endpoint()))) {
+                Change change = Change.serve(service.key(), slot, member, waitsForCheck);
+                boolean isOut = slot.isInService() && !member.takesRequests();
+                if (!change.commands().isEmpty()) {
+                    (isOut ? plan.outs : plan.ins).add(change);
+                }
+                if (skipsCheck && slot.isAwaitingCheck() && !member.draining()) {
+                    plan.ins.add(Change.markUp(service.key(), slot));
+                }
+            } else if (slot.isInService()) {
+                plan.outs.add(Change.out(service.key(), slot));
+                if (service.singleWriter()) {
+                    plan.outs.add(Change.shutdown(service.key(), slot));
+                }
+            } else if (slot.isUnused() || !isConnected.test(slot)) {
+                idle.add(slot);
+            } else if (service.singleWriter()) {
+                plan.outs.add(Change.shutdown(service.key(), slot));
+            } else if (slot.sinceChange() > Math.max(LINGER_SECONDS, service.drain().toSeconds())
+                    || expired.contains(slot.endpoint())) {
+                plan.frees.add(Change.shutdown(service.key(), slot));
+            }
+        }
+        // Unused ones first, then the one that left first: it is the least likely to come back.
+        // A slot keeps the check status of its previous address, so one without a failure is
+        // better.
+        idle.sort(
+                Comparator.comparingLong((Slot slot) ->
+                                slot.isUnused() ? Long.MIN_VALUE : -slot.sinceChange())
+                        .thenComparing(Slot::hasFailedCheck));
+        Queue<Slot> free = new ArrayDeque<>(idle);
+        Set<String> names = new HashSet<>();
+        slots.forEach(slot -> names.add(slot.name()));
+        int id = slots.stream().mapToInt(Slot::id).reduce(Slot.ADDED, Math::max);
+        for (DesiredServer member : wanted.values()) {
+            if (homes.containsKey(member.endpoint())) {
+                continue;
+            }
+            if (service.dynamic() ? slots.size() >= SlotLayout.MOST : free.isEmpty()) {
+                plan.unplaced.add(member);
+            } else if (service.dynamic()) {
+                String name = Slot.name(member, names);
+                plan.ins.add(Change.add(service.key(), name, ++id, member, options, waitsForCheck));
+            } else {
+                plan.ins.add(Change.serve(service.key(), free.remove(), member, waitsForCheck));
+            }
+        }
+        free.stream()
+                .filter(slot -> slot.sinceChange() >= LINGER_SECONDS)
+                .filter(slot -> service.dynamic() ? canDelete : !slot.isUnused())
+                .map(slot ->
+                        service.dynamic()
+                                ? Change.delete(service.key(), slot)
+                                : Change.free(service.key(), slot))
+                .forEach(plan.frees::add);
+        if (!plan.ins.isEmpty()
+                && !service.singleWriter()
+                && plan.unplaced.isEmpty()
+                && !hasUsableServer) {
+            // Not a moment without any: these outs wait for their successors.
+            plan.ins.addAll(plan.outs);
+            plan.outs.clear();
+        }
+        return plan;
+    }
+
+    private static boolean stays(Slot slot, Map<Endpoint, DesiredServer> wanted) {
+        DesiredServer member = wanted.get(slot.endpoint());
+        return slot.isInService()
+                && slot.isUp()
+                && !slot.isDraining()
+                && slot.weight() > 0
+                && member != null
+                && member.takesRequests();
+    }
+
+    /**
+     * For each wanted endpoint that has slots already, the one to keep: one in service before one
+     * that is not.
+     */
+    private static Map<Endpoint, Slot> homes(List<Slot> slots, Set<Endpoint> wanted) {
+        Map<Endpoint, Slot> homes = new HashMap<>();
+        for (Slot slot : slots) {
+            if (wanted.contains(slot.endpoint())) {
+                homes.merge(
+                        slot.endpoint(),
+                        slot,
+                        (first, other) ->
+                                first.isInService() || !other.isInService() ? first : other);
+            }
+        }
+        return homes;
+    }
+}

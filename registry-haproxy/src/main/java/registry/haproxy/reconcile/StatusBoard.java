@@ -1,0 +1,208 @@
+package registry.haproxy.reconcile;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import registry.api.json.Json;
+import registry.haproxy.catalog.DesiredServer;
+import registry.haproxy.catalog.DesiredState;
+import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.config.AtomicFile;
+import registry.haproxy.config.RendererConfig;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.runtime.FailedRequests;
+import registry.haproxy.runtime.Slot;
+
+/**
+ * Makes the report of a running companion after each look at HAProxy: the same JSON for its data
+ * folder, the registry, the metrics and the commands. docs/haproxy.md describes it. Owned by the
+ * engine's thread.
+ */
+public final class StatusBoard {
+    private static final String FILE = "status.json";
+
+    private final Path file;
+    private final ObjectNode state =
+            Json.mapper()
+                    .createObjectNode()
+                    .put("pid", ProcessHandle.current().pid())
+                    .put("changes", 0);
+    private volatile JsonNode latest = state.deepCopy();
+
+    public StatusBoard(Path dataDir) {
+        this.file = dataDir.resolve(FILE);
+    }
+
+    /** The last report of the companion with this data folder; empty when none has run. */
+    public static JsonNode read(Path dataDir) throws IOException {
+        Path file = dataDir.resolve(FILE);
+        return Files.exists(file)
+                ? Json.tree(Files.readAllBytes(file))
+                : Json.mapper().createObjectNode();
+    }
+
+    /**
+     * Notes trouble that lasts; returns whether it is news.
+     *
+     * @param serving whether HAProxy serves requests all the same
+     */
+    boolean trouble(String what, boolean serving) {
+        state.put("serving", serving).put("errors", state.path("errors").asLong() + 1);
+        boolean news = !what.equals(problem());
+        if (news) {
+            String now = Instant.now().toString();
+            state.put("problem", what).put("problemSince", now);
+            state.put("lastError", what).put("lastErrorAt", now);
+        }
+        return news;
+    }
+
+    /** Notes that nothing is wrong now; returns whether that is news. */
+    boolean fine() {
+        boolean news = problem() != null;
+        state.putNull("problem").putNull("problemSince").put("serving", true);
+        return news;
+    }
+
+    /** Notes a change made through HAProxy's socket. */
+    void changed() {
+        state.put("changes", state.path("changes").asLong() + 1);
+    }
+
+    /** Notes which certificates have expired or will do so soon, and when. */
+    void expiringCertificates(Map<String, Instant> certificates) {
+        ObjectNode ends = state.putObject("expiringCertificates");
+        certificates.forEach((file, end) -> ends.put(file, end.toString()));
+    }
+
+    public @Nullable String problem() {
+        return state.path("problem").textValue();
+    }
+
+    /** The report of the last look, which must not be changed; for any thread. */
+    public JsonNode latest() {
+        return latest;
+    }
+
+    /**
+     * Updates the report. Returns whether it has changed.
+     *
+     * @param actual the slots of each backend, as HAProxy reported them last
+     * @param failed as HAProxy counted them last
+     */
+    boolean update(
+            RendererConfig config,
+            DesiredState desired,
+            Map<String, List<Slot>> actual,
+            FailedRequests failed,
+            Reloader reloader,
+            long desiredVersion,
+            long loaded,
+            boolean inSync) {
+        if (reloader.reloads() != state.path("reloads").asLong()) {
+            state.put("lastReloadAt", Instant.now().toString());
+        }
+        state.put("inSync", inSync)
+                .put("desiredVersion", desiredVersion)
+                .put("loadedVersion", loaded)
+                .put("reloads", reloader.reloads())
+                .put("statsPage", config.haproxy().statsPage());
+        state.set("unpublishedServices", Json.mapper().valueToTree(config.unpublishedServices()));
+        Map<String, ServiceConfig> byKey = new HashMap<>();
+        config.services().forEach(service -> byKey.put(service.key(), service));
+        ArrayNode services = state.putArray("services");
+        for (ServiceConfig service : config.services()) {
+            if (service.removed()) {
+                continue;
+            }
+            List<Slot> slots = actual.getOrDefault(service.key(), List.of());
+            ObjectNode row = of(service, desired.view(service), slots, failed);
+            ServiceConfig last = service;
+            while (last.standby() != null && !serves(actual, last.standby())) {
+                last = Objects.requireNonNull(byKey.get(last.standby()));
+            }
+            services.add(row.put("backup", row.get("up").asInt() == 0 ? last.backup() : null));
+        }
+        if (state.equals(latest)) {
+            return false;
+        }
+        latest = state.deepCopy();
+        return true;
+    }
+
+    /** Writes the latest report to the data directory. May be called from any thread. */
+    void save() throws IOException {
+        AtomicFile.write(file, Json.writePretty(latest));
+    }
+
+    private static boolean serves(Map<String, List<Slot>> actual, String key) {
+        return actual.getOrDefault(key, List.of()).stream()
+                .anyMatch(slot -> slot.isInService() && slot.isUp());
+    }
+
+    /**
+     * What HAProxy does with one service: how many servers are up, down and drained, each server
+     * with which it differs from the catalogue, and what clients notice.
+     *
+     * @param slots of its backend, as HAProxy reported them last
+     */
+    static ObjectNode of(
+            ServiceConfig service,
+            DesiredState.View view,
+            List<Slot> slots,
+            FailedRequests failed) {
+        Map<Endpoint, Slot> serving = new HashMap<>();
+        slots.stream()
+                .filter(Slot::isInService)
+                .forEach(slot -> serving.merge(slot.endpoint(), slot, (a, b) -> a.isUp() ? a : b));
+        ObjectNode row = Json.mapper().createObjectNode();
+        row.put("key", service.key()).put("service", service.service());
+        row.put("datacenter", service.datacenter());
+        row.put("instances", view.members().size()).put("up", 0).put("down", 0).put("drained", 0);
+        row.put("skipped", view.skipped().size()).put("stale", view.stale());
+        row.put("lastResponseAt", Objects.toString(view.lastResponseAt(), null))
+                .put("error", view.error());
+        row.put("failedPercent", failed.percent(service.key()));
+        ArrayNode failingServers = row.putArray("failingServers");
+        ArrayNode differences = row.putArray("differences");
+        ArrayNode servers = row.putArray("servers");
+        for (DesiredServer server : view.members()) {
+            Slot slot = serving.remove(server.endpoint());
+            if (slot == null) {
+                add(differences, server.name(), server.endpoint(), "missing", "");
+                continue;
+            }
+            String is = slot.isUp() ? slot.isDraining() ? "drained" : "up" : "down";
+            row.put(is, row.get(is).intValue() + 1);
+            String who = slot.name() + " " + server.endpoint() + " " + server.name();
+            servers.add(who + " " + is + " weight=" + slot.weight());
+            if (is.equals("down")) {
+                add(differences, server.name(), server.endpoint(), is, slot.checkText());
+            } else if (is.equals("up") && failed.isFailing(service.key(), slot.name())) {
+                failingServers.add(server.name());
+            }
+        }
+        serving.forEach((endpoint, slot) -> add(differences, slot.name(), endpoint, "extra", ""));
+        view.skipped().forEach(one -> add(differences, one.name(), "", "skipped", one.why()));
+        return row;
+    }
+
+    private static void add(
+            ArrayNode differences, String server, Object address, String state, String reason) {
+        differences
+                .addObject()
+                .put("server", server)
+                .put("address", address.toString())
+                .put("state", state)
+                .put("reason", reason);
+    }
+}

@@ -1,0 +1,117 @@
+package registry.haproxy.reconcile;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.sun.net.httpserver.Headers;
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import registry.common.client.Browsers;
+
+/** {@code /metrics} for Prometheus, over the board's latest state. */
+public final class StatusServer implements AutoCloseable {
+    /** Name, type, member of the state or of each service in it, and meaning. */
+    private static final String METRICS =
+            """
+            in_sync gauge inSync whether HAProxy served just what it should at the last look
+            reloads_total counter reloads reloads that HAProxy has done for us
+            changes_total counter changes changes made through HAProxy's socket
+            errors_total counter errors passes that met a problem
+            service_instances gauge instances instances that HAProxy should serve
+            service_draining gauge drained instances that finish what they have
+            service_skipped gauge skipped instances left out because of what they are registered with
+            service_stale gauge stale whether instances are served that the registry does not list now
+            service_failed_requests_percent gauge failedPercent requests of the last seconds that got an error or no answer
+            service_query_failed gauge error whether the last question to the registry failed
+            service_last_response_age_seconds gauge lastResponseAt time since the registry's last answer
+            """;
+
+    private final StatusBoard board;
+    private final HttpServer server;
+    private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
+
+    public StatusServer(InetSocketAddress address, StatusBoard board) throws IOException {
+        this.board = board;
+        try {
+            var resolved = new InetSocketAddress(address.getHostString(), address.getPort());
+            server = HttpServer.create(resolved, 0);
+        } catch (IOException e) {
+            throw new IOException("listen: " + address + ": " + e.getMessage(), e);
+        }
+        server.setExecutor(threads);
+        server.createContext("/", this::answer);
+        server.start();
+    }
+
+    /** A page can let a name of its own point here, which has a dot then. */
+    private static boolean isReboundPage(Headers headers) {
+        String host = String.valueOf(headers.getFirst("Host")).replaceFirst(":[0-9]*$", "");
+        return Browsers.sent(headers::getFirst) && !host.matches("[^.]*|[0-9.]+|\\[.*]");
+    }
+
+    private record Page(int status, String type, String text) {}
+
+    private Page page(HttpExchange exchange) {
+        if (isReboundPage(exchange.getRequestHeaders())) {
+            return new Page(403, "text/plain", "browsers have to ask by IP address\n");
+        }
+        return exchange.getRequestURI().getPath().equals("/metrics")
+                ? metrics(board.latest())
+                : new Page(404, "text/plain", "not found: /metrics is here\n");
+    }
+
+    private void answer(HttpExchange exchange) throws IOException {
+        try (exchange) {
+            Page page = page(exchange);
+            byte[] body = page.text().getBytes(StandardCharsets.UTF_8);
+            exchange.getResponseHeaders().set("Content-Type", page.type());
+            boolean head = exchange.getRequestMethod().equals("HEAD");
+            exchange.sendResponseHeaders(page.status(), head ? -1 : body.length);
+            if (!head) {
+                exchange.getResponseBody().write(body);
+            }
+        }
+    }
+
+    /** A service key contains only plain characters, so labels need no escapes. */
+    private Page metrics(JsonNode state) {
+        var out = new StringBuilder();
+        for (String line : METRICS.lines().toList()) {
+            String[] metric = line.split(" ", 4);
+            String name = "registry_haproxy_" + metric[0];
+            out.append("# HELP %s %s\n# TYPE %s %s\n".formatted(name, metric[3], name, metric[1]));
+            if (metric[0].startsWith("service_")) {
+                for (JsonNode row : state.path("services")) {
+                    String service = "{service=\"" + row.path("key").asText() + "\"} ";
+                    out.append(name + service + value(metric[2], row.path(metric[2])) + "\n");
+                }
+            } else {
+                out.append(name + " " + value(metric[2], state.path(metric[2])) + "\n");
+            }
+        }
+        return new Page(200, "text/plain; version=0.0.4; charset=utf-8", out.toString());
+    }
+
+    private static String value(String member, JsonNode value) {
+        return switch (member) {
+            case "error" -> value.isTextual() ? "1" : "0";
+            case "lastResponseAt" -> value.isTextual() ? age(Instant.parse(value.asText())) : "NaN";
+            default -> Long.toString(value.asLong());
+        };
+    }
+
+    private static String age(Instant since) {
+        return Double.toString(Duration.between(since, Instant.now()).toMillis() / 1000.0);
+    }
+
+    @Override
+    public void close() {
+        server.stop(0);
+        threads.close();
+    }
+}

@@ -1,0 +1,58 @@
+package registry.haproxy.reconcile;
+
+import java.io.IOException;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import registry.haproxy.runtime.RuntimeApi.Session;
+
+/**
+ * Keeps stick table entries across a reload. An old worker hands over only the tables that belong
+ * to a {@code peers} section, so the other tables are assigned to one with just the local peer.
+ */
+final class StickTables {
+    static final String PEERS = "registry-local";
+
+    private static final Pattern TABLE_WITHOUT_PEERS =
+            Pattern.compile("(?m)^[ \\t]*stick-table(?![^#\\n]*\\speers\\s)[^#\\n]*[^#\\s]");
+
+    private static final Pattern PEERS_FLAGS =
+            Pattern.compile("(?m)^0x\\S+ \\[.*] id=\\S+ disabled=0 flags=0x([0-9a-f]+) ");
+
+    /** PEERS_RESYNC_FINISHED in HAProxy's peers.c. */
+    private static final int RESYNC_FINISHED = 0x03;
+
+    /** A new worker waits 5 s for an old worker, and then 5 s for remote peers. */
+    private static final long MAX_RESYNC_SECONDS = 12;
+
+    private StickTables() {}
+
+    /**
+     * Returns whether a reload would now lose entries. HAProxy 2.6 hands over no table until the
+     * worker has finished its own synchronization, which takes up to 10 s after a start.
+     */
+    static boolean wouldLoseEntries(Session worker) throws IOException {
+        return PEERS_FLAGS
+                        .matcher(worker.send("show peers"))
+                        .results()
+                        .mapToLong(flags -> Long.parseLong(flags.group(1), 16))
+                        .anyMatch(flags -> (flags & RESYNC_FINISHED) != RESYNC_FINISHED)
+                && worker.send("show table").matches("(?s).*used:[1-9].*")
+                && worker.info("Uptime_sec") < MAX_RESYNC_SECONDS;
+    }
+
+    /**
+     * Returns the configuration with a local peer for each table that has no peers.
+     *
+     * @param bind the {@code bind} line of the local peer
+     * @param parsesTwice true from HAProxy 3.1, whose first pass warns about the unset variable
+     */
+    static String addLocalPeer(String config, String bind, boolean parsesTwice) {
+        Matcher tables = TABLE_WITHOUT_PEERS.matcher(config);
+        if (!config.contains("stick-table") || !tables.find()) {
+            return config;
+        }
+        String name = parsesTwice ? "${HAPROXY_LOCALPEER-local}" : "${HAPROXY_LOCALPEER}";
+        return tables.replaceAll("$0 peers " + PEERS)
+                + "\npeers %s\n    %s\n    server \"%s\"\n".formatted(PEERS, bind, name);
+    }
+}

@@ -1,0 +1,55 @@
+package registry.haproxy.reconcile;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import registry.haproxy.catalog.DesiredState;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.runtime.Change;
+import registry.haproxy.runtime.RuntimeApi.Session;
+import registry.haproxy.runtime.Slot;
+import registry.haproxy.runtime.Statistics;
+
+/**
+ * Decides when running requests are cut before {@code drain} ends, so that HAProxy can retry them
+ * on another server. A check timeout alone may only mean that the instance is busy, and a critical
+ * instance that still responds may be finishing its requests, so both conditions are required.
+ */
+final class UnresponsiveServers {
+    private UnresponsiveServers() {}
+
+    /**
+     * Returns whether HAProxy's check timed out and the registry reports the server as critical.
+     */
+    static boolean isUnresponsive(
+            ConfigRenderer renderer, DesiredState desired, ServiceConfig service, Slot slot) {
+        return slot.hasTimedOut()
+                && renderer.isRetried(service.key())
+                && desired.isCritical(service, slot.endpoint());
+    }
+
+    /**
+     * Returns the commands that close the connections to unresponsive servers. They are delayed by
+     * {@code timeout connect}, because HAProxy redispatches requests that are still connecting.
+     */
+    static List<Change> shutdowns(
+            ConfigRenderer renderer,
+            DesiredState desired,
+            Map<String, List<Slot>> actual,
+            Session session) {
+        long delaySeconds = renderer.config().haproxy().timeout().connect().toSeconds();
+        Predicate<Slot> isConnected = Statistics.isConnected(session);
+        List<Change> changes = new ArrayList<>();
+        for (ServiceConfig service : renderer.config().services()) {
+            for (Slot slot : actual.getOrDefault(service.key(), List.of())) {
+                if (isUnresponsive(renderer, desired, service, slot)
+                        && slot.sinceChange() > delaySeconds
+                        && isConnected.test(slot)) {
+                    changes.add(Change.shutdown(service.key(), slot));
+                }
+            }
+        }
+        return changes;
+    }
+}

@@ -1,0 +1,115 @@
+package registry.haproxy.reconcile;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import registry.haproxy.runtime.Change;
+import registry.haproxy.runtime.Master;
+import registry.haproxy.runtime.RuntimeApi.Session;
+import registry.haproxy.runtime.Slot;
+
+/**
+ * Ensures that HAProxy is never connected to two instances of a {@code single_writer} service.
+ *
+ * <ol>
+ *   <li>{@link SlotPlan} puts the old writer into maintenance and closes its connections in the
+ *       current worker.
+ *   <li>The configuration file is written without a writer ({@link SlotLayout} lists only one that
+ *       is in service), so that a reload can neither restore the old writer nor start the new one.
+ *   <li>The connections of the old workers are closed.
+ *   <li>A later pass finds no connection in any worker and puts the new writer into service.
+ * </ol>
+ *
+ * <p>Each step is derived from HAProxy's state, so a handover continues after a restart.
+ */
+final class WriterHandover {
+    /** A row of {@code show sess}: the ID, frontend, backend and server of a stream. */
+    private static final Pattern STREAM =
+            Pattern.compile("(?m)^(0x[0-9a-f]+): .* fe=(\\S+) be=(\\S+) srv=(\\S+) ");
+
+    private WriterHandover() {}
+
+    /** Returns whether the plan has a new writer to put into service. */
+    static boolean isPending(SlotPlan plan) {
+        return plan.service().singleWriter() && !plan.ins().isEmpty();
+    }
+
+    /** Returns the plans without the changes that put a new writer into service. */
+    static List<SlotPlan> withoutNewWriters(List<SlotPlan> plans) {
+        return plans.stream()
+                .map(plan ->
+                        isPending(plan)
+                                ? new SlotPlan(
+                                        plan.service(),
+                                        plan.outs(),
+                                        List.of(),
+                                        plan.frees(),
+                                        plan.unplaced())
+                                : plan)
+                .toList();
+    }
+
+    /**
+     * Closes connections in old workers, and returns the changes for the new writers that can be
+     * put into service now. Call it after the configuration file has been written.
+     *
+     * @param current a session with the worker that the plans were made for
+     * @param master null if HAProxy has no master socket; old workers cannot be reached then
+     * @throws IOException if a worker does not respond, and may therefore still have connections
+     */
+    static List<Change> advance(List<SlotPlan> plans, Session current, @Nullable Master master)
+            throws IOException {
+        List<Change> changes = new ArrayList<>();
+        for (SlotPlan plan : plans) {
+            if (isPending(plan)) {
+                boolean oldWorkersAreDone =
+                        master == null || closeInOldWorkers(plan.service().key(), current, master);
+                if (oldWorkersAreDone && plan.outs().isEmpty()) {
+                    changes.addAll(plan.ins());
+                }
+            }
+        }
+        return changes;
+    }
+
+    /** Returns true if no old worker had a connection left to close. */
+    private static boolean closeInOldWorkers(String backend, Session current, Master master)
+            throws IOException {
+        Master.Processes processes = master.look();
+        long currentPid = current.info("Pid");
+        boolean done = !processes.isReplacing(currentPid);
+        for (long pid : processes.oldExcept(currentPid)) {
+            Session worker = master.worker(pid);
+            for (String stream : streams(worker, backend)) {
+                worker.send("shutdown session " + stream);
+                done = false;
+            }
+        }
+        return done;
+    }
+
+    /** Returns the streams of the service that use an instance or have yet to choose one. */
+    private static List<String> streams(Session worker, String backend) throws IOException {
+        // Unlike "show sess", an error reply to this command is not mistaken for an empty list.
+        Set<String> servers =
+                Slot.parse(worker.send("show servers state"))
+                        .getOrDefault(backend, List.of())
+                        .stream()
+                        .map(Slot::name)
+                        .collect(Collectors.toSet());
+        List<String> streams = new ArrayList<>();
+        for (MatchResult row : STREAM.matcher(worker.send("show sess")).results().toList()) {
+            boolean isOfService =
+                    row.group(3).equals(backend) || row.group(2).equals(backend + ":in");
+            if (isOfService && (servers.contains(row.group(4)) || row.group(4).equals("<none>"))) {
+                streams.add(row.group(1));
+            }
+        }
+        return streams;
+    }
+}

@@ -1,0 +1,64 @@
+package registry.haproxy;
+
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+
+import com.tngtech.archunit.core.importer.ImportOption;
+import com.tngtech.archunit.junit.AnalyzeClasses;
+import com.tngtech.archunit.junit.ArchTest;
+import com.tngtech.archunit.lang.ArchRule;
+
+/** The companion is one more client of the public API, and small. */
+@AnalyzeClasses(packages = "registry.haproxy", importOptions = ImportOption.DoNotIncludeTests.class)
+class ArchitectureTest {
+    @ArchTest
+    static final ArchRule packagesHaveNoCycles =
+            slices().matching("registry.haproxy.(*)..").should().beFreeOfCycles();
+
+    /** The root package wires the others. */
+    @ArchTest
+    static final ArchRule nobodyKnowsTheRoot =
+            noClasses()
+                    .that()
+                    .resideInAPackage("registry.haproxy.*..")
+                    .should()
+                    .dependOnClassesThat()
+                    .resideInAPackage("registry.haproxy");
+
+    /** What is read and decided is tested without a HAProxy. */
+    @ArchTest
+    static final ArchRule onlyTheEngineAndCommandsDriveHaproxy =
+            noClasses()
+                    .that()
+                    .resideInAnyPackage("registry.haproxy.config", "registry.haproxy.catalog")
+                    .should()
+                    .dependOnClassesThat()
+                    .resideInAnyPackage("registry.haproxy.runtime", "registry.haproxy.reconcile");
+
+    @ArchTest
+    static final ArchRule onlyCommandsUseTheCommandLineLibrary =
+            noClasses()
+                    .that()
+                    .resideOutsideOfPackage("registry.haproxy")
+                    .should()
+                    .dependOnClassesThat()
+                    .resideInAPackage("registry.common.cli..");
+
+    @ArchTest
+    static final ArchRule knowsOnlyThePublicApi =
+            classes()
+                    .should()
+                    .onlyDependOnClassesThat(
+                            resideInAnyPackage(
+                                    "java..",
+                                    "com.sun.net.httpserver..",
+                                    "javax..",
+                                    "registry.haproxy..",
+                                    "registry.api..",
+                                    "com.fasterxml.jackson..",
+                                    "org.slf4j..",
+                                    "ch.qos.logback..",
+                                    "org.jspecify.."));
+}

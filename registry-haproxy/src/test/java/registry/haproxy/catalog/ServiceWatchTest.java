@@ -1,0 +1,164 @@
+package registry.haproxy.catalog;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.common.client.RegistryClient;
+import registry.haproxy.config.InputReader;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+
+class ServiceWatchTest {
+    private final List<AutoCloseable> opened = new ArrayList<>();
+    private final Queue<String> asked = new ConcurrentLinkedQueue<>();
+    private final ServiceConfig service =
+            InputReader.parse(Path.of("/in.yaml"), "services:\n  web: {bind: ':80', tags: [a]}")
+                    .services()
+                    .getFirst();
+
+    @TempDir private Path folder;
+    private DesiredState desired;
+    private Thread thread;
+
+    @AfterEach
+    void end() throws Exception {
+        if (thread != null) {
+            thread.interrupt();
+            thread.join();
+        }
+        for (AutoCloseable one : opened) {
+            one.close();
+        }
+    }
+
+    /**
+     * An agent that gives these answers one after the other, then none any more; {@code index} or
+     * {@code status/index}.
+     */
+    private URI agent(String... answers) throws IOException {
+        var server =
+                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
+        Queue<String> left = new ConcurrentLinkedQueue<>(Arrays.asList(answers));
+        server.createContext(
+                "/",
+                exchange -> {
+                    asked.add(exchange.getRequestURI().getRawQuery());
+                    String answer = left.poll();
+                    if (answer == null) {
+                        return;
+                    }
+                    String[] parts = answer.split("/");
+                    String index = parts[parts.length - 1];
+                    if (!index.equals("none")) {
+                        exchange.getResponseHeaders().set("X-Consul-Index", index);
+                    }
+                    byte[] body =
+                            """
+                            [{"Node":{"Node":"n"},"Service":{"ID":"%s","Address":"10.0.0.1","Port":80}}]\
+                            """
+                                    .formatted(answer)
+                                    .getBytes(StandardCharsets.UTF_8);
+                    exchange.sendResponseHeaders(
+                            parts.length == 2 ? Integer.parseInt(parts[0]) : 200, body.length);
+                    exchange.getResponseBody().write(body);
+                    exchange.close();
+                });
+        server.start();
+        opened.add(() -> server.stop(0));
+        return URI.create("http://127.0.0.1:" + server.getAddress().getPort());
+    }
+
+    private void follow(Duration wait, URI... agents) {
+        List<RegistryClient> clients = new ArrayList<>();
+        for (URI agent : agents) {
+            var client = new RegistryClient(agent, null);
+            clients.add(client);
+            opened.add(client);
+        }
+        desired = new DesiredState(folder.resolve("last-good.json"), Clock.systemUTC());
+        var watch = new ServiceWatch(clients, service, wait, desired, _ -> {});
+        thread = Thread.ofVirtual().start(watch);
+    }
+
+    private List<String> indexes() {
+        return asked.stream().map(query -> query.replaceAll(".*index=(\\d+)", "$1")).toList();
+    }
+
+    private void awaitIndexes(String... indexes) {
+        await().atMost(10, SECONDS)
+                .untilAsserted(() -> assertThat(indexes()).containsExactly(indexes));
+    }
+
+    @Test
+    void asksWithTheIndexOfTheLastAnswer() throws IOException {
+        follow(Duration.ofSeconds(30), agent("5", "7", "7"));
+        awaitIndexes("0", "5", "7", "7");
+        assertThat(asked.peek()).isEqualTo("tag=a&wait=30s&index=0");
+        assertThat(desired.members(service).orElseThrow())
+                .extracting(DesiredServer::name)
+                .containsExactly("n/7");
+    }
+
+    @Test
+    void anIndexThatGoesBackBeginsAnew() throws IOException {
+        follow(Duration.ofSeconds(30), agent("50", "3", "3"));
+        awaitIndexes("0", "50", "0", "3");
+    }
+
+    @Test
+    void anIndexBelowOneCountsAsOne() throws IOException {
+        follow(Duration.ofSeconds(30), agent("0"));
+        awaitIndexes("0", "1");
+    }
+
+    @Test
+    void anErrorIsReportedAndTheQueryBeginsAnew() throws IOException {
+        follow(Duration.ofSeconds(30), agent("5", "500/none", "6", "500/none"));
+        awaitIndexes("0", "5", "0", "6", "0");
+        assertThat(desired.view(service).error()).contains("status 500: [");
+    }
+
+    @Test
+    void anAnswerWithoutIndexDoesNotSpin() throws IOException {
+        follow(Duration.ofSeconds(30), agent("none", "4"));
+        awaitIndexes("0", "0", "4");
+    }
+
+    @Test
+    void anotherAgentIsAskedAtOnce() throws IOException {
+        URI dead;
+        try (var socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            dead = URI.create("http://127.0.0.1:" + socket.getLocalPort());
+        }
+        follow(Duration.ofSeconds(30), dead, agent("5"));
+        awaitIndexes("0", "5");
+    }
+
+    /** A frozen agent holds its connections open and never answers. */
+    @Test
+    void anAgentThatIsSilentForLongerThanItsWaitIsLeft() throws IOException {
+        URI frozen = agent("5");
+        follow(Duration.ofSeconds(1), frozen, agent("9"));
+        awaitIndexes("0", "5", "0", "9");
+    }
+}

@@ -1,0 +1,338 @@
+package registry.haproxy.reconcile;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.lang.module.ModuleDescriptor.Version;
+import java.net.InetAddress;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.haproxy.RealHaproxy;
+import registry.haproxy.catalog.DesiredServer;
+import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.config.InputReader;
+import registry.haproxy.config.RendererConfig;
+
+class ConfigRendererTest {
+    @TempDir private Path folder;
+
+    private RendererConfig config(String services) {
+        return InputReader.parse(
+                folder.resolve("in.yaml"),
+                "haproxy: {config: haproxy.cfg, binary: \""
+                        + RealHaproxy.binary()
+                        + "\"}\nservices:\n"
+                        + services);
+    }
+
+    private static Optional<DesiredServer> member(
+            String address, int port, int weight, boolean draining) {
+        return Optional.of(
+                new DesiredServer(
+                        new Endpoint(InetAddress.ofLiteral(address), port),
+                        weight,
+                        draining,
+                        "n/x"));
+    }
+
+    @Test
+    void membersStandInTheirSlots() {
+        var renderer = new ConfigRenderer(config("  web: {bind: ':80'}\n"));
+        String text =
+                renderer.render(
+                        5,
+                        Map.of(
+                                "web",
+                                List.of(
+                                        Optional.empty(),
+                                        member("10.0.0.1", 81, 3, false),
+                                        member("fd00::1", 82, 3, true))));
+        assertThat(text)
+                .contains(
+                        "    set-var proc.cfgver int(5)\n",
+                        "    server srv1 127.0.0.1:1 id 1 disabled check inter 500ms",
+                        "    server srv2 10.0.0.1:81 id 2 weight 3 check ",
+                        "    server srv3 [fd00:0:0:0:0:0:0:1]:82 id 3 weight 0 check ");
+    }
+
+    @Test
+    void anotherDatacenterStandsBy() {
+        RendererConfig config =
+                config(
+                        """
+                          web: {bind: ':80', backup: dc2}
+                          shop: {route: {hosts: [shop.example.org], frontend: public}, backup: dc2}
+                        frontends:
+                          public: {bind: ':81', default: web}
+                        """);
+        assertThat(new ConfigRenderer(config).render(1, Map.of()))
+                .contains(
+                        "    server dc2 unix@/run/haproxy/registry-",
+                        "    server dc2 unix@/run/haproxy/registry-",
+                        "\nbackend web-dc2\n",
+                        "\nbackend shop-dc2\n");
+        assertThat(config.services())
+                .filteredOn(service -> service.key().endsWith("-dc2"))
+                .allMatch(service -> "dc2".equals(service.datacenter()));
+    }
+
+    /**
+     * Own zone, all zones, another datacenter: HAProxy itself reads each step, also in a template.
+     */
+    @Test
+    void aBackupMayHaveABackupToo() throws IOException {
+        String services =
+                """
+                  near: {service: web, node_meta: {zone: a}, bind: ':10090', backup: all}
+                  all: {service: web, bind: ':10091', backup: dc2}
+                """;
+        RendererConfig config = config(services);
+        String text = new ConfigRenderer(config).render(1, Map.of());
+        assertThat(text)
+                .containsSubsequence(
+                        "\nbackend near\n", "    server all unix@/run/haproxy/registry-")
+                .containsSubsequence(
+                        "\nbackend all\n", "    server dc2 unix@/run/haproxy/registry-")
+                .contains("\nfrontend all:standby\n", "\nfrontend all-dc2:standby\n");
+        assertThat(new ConfigFile(config.haproxy()).validate(text)).as(text).isNull();
+        Files.writeString(
+                folder.resolve("t"),
+                "defaults\n  mode http\n  timeout connect 1s\n  timeout client 1s\n  timeout server 1s\n"
+                        + "listen near\n  bind :10090\n  @servers near\nbackend all\n  @servers all\n");
+        config =
+                InputReader.parse(
+                        folder.resolve("in.yaml"),
+                        "haproxy: {config: haproxy.cfg, template: t}\nservices:\n" + services);
+        text = new ConfigRenderer(config).render(1, Map.of());
+        assertThat(text)
+                .contains("    server all unix@/run/haproxy/registry-", "\nbackend all-dc2\n");
+        assertThat(new ConfigFile(config.haproxy()).validate(text)).as(text).isNull();
+    }
+
+    @Test
+    void theVersionNamesTheStructureOnly() {
+        var renderer = new ConfigRenderer(config("  web: {bind: ':80'}\n"));
+        long version = renderer.version(Map.of("web", 8));
+        assertThat(new ConfigRenderer(config("  web: {bind: ':80'}\n")).version(Map.of("web", 8)))
+                .isEqualTo(version);
+        assertThat(renderer.version(Map.of("web", 16))).isNotEqualTo(version);
+        assertThat(new ConfigRenderer(config("  web: {bind: ':81'}\n")).version(Map.of("web", 8)))
+                .isNotEqualTo(version);
+    }
+
+    /** As two HAProxys have to, whose servers have other numbers. */
+    @Test
+    void aConsistentHashIsThatOfTheAddress() {
+        RendererConfig config = config("  web: {bind: ':80', backend: [hash-type consistent]}\n");
+        assertThat(new ConfigRenderer(config, Version.parse("3.0.11")).render(1, one("web")))
+                .contains(" weight 1 hash-key addr-port check ");
+        assertThat(new ConfigRenderer(config, Version.parse("2.8.12")).render(1, one("web")))
+                .doesNotContain("hash-key");
+    }
+
+    private static Map<String, List<Optional<DesiredServer>>> one(String key) {
+        return Map.of(key, List.of(member("10.0.0.1", 80, 1, false)));
+    }
+
+    /** HAProxy gives a server that is added nothing of these lines. */
+    @Test
+    void anAddedServerHasTheDefaultsOfItsSection() throws IOException {
+        Files.writeString(
+                folder.resolve("haproxy.tmpl"),
+                """
+                defaults
+                    default-server inter 5s   # for all
+                frontend web
+                    bind :80
+                backend web
+                    default-server ssl verify none resolvers consul init-addr none
+                    @servers web
+                """);
+        RendererConfig config =
+                InputReader.parse(
+                        folder.resolve("in.yaml"),
+                        """
+                        haproxy: {template: haproxy.tmpl}
+                        services: {web: {servers: dynamic, check: {type: none}, server_options: maxconn 9}}
+                        """);
+        var renderer = new ConfigRenderer(config);
+        assertThat(renderer.addedOptions(config.services().getFirst()))
+                .isEqualTo(" inter 5s ssl verify none maxconn 9");
+        assertThat(renderer.render(1, one("web")))
+                .contains("    server n:x 10.0.0.1:80 id 65537 weight 1 maxconn 9\n");
+    }
+
+    /** One connection that stays open must not keep the worker of each earlier reload. */
+    @Test
+    void theLifeOfReplacedWorkersIsBounded() {
+        assertThat(global("")).containsOnlyOnce("hard-stop-after 1h\n");
+        assertThat(global("hard-stop-after 10m")).containsOnlyOnce("hard-stop-after 10m\n");
+        assertThat(global("hard-stop-after 10m")).doesNotContain("1h");
+        assertThat(global("mworker-max-reloads 5")).doesNotContain("hard-stop-after");
+    }
+
+    /** A site that moves here keeps its limits and the rights on its socket. */
+    @Test
+    void linesOfTheSiteWin() throws IOException {
+        Files.writeString(
+                folder.resolve("haproxy.tmpl"),
+                """
+                global
+                    maxconn 20000
+                    stats socket /run/a.sock mode 660  level admin
+                    stats timeout 2m
+                    server-state-file own
+                    server-state-base /var/lib/haproxy
+                defaults
+                    mode http
+                    timeout connect 5s
+                    timeout client 50s
+                    timeout server 50s
+                listen http-in
+                    bind :10087
+                    @servers http-in
+                """);
+        RendererConfig config =
+                InputReader.parse(
+                        folder.resolve("in.yaml"),
+                        """
+                        haproxy: {config: haproxy.cfg, template: haproxy.tmpl, socket: /run/a.sock, state_file: /s}
+                        services: {http-in: {service: web}}
+                        """);
+        String text =
+                new ConfigRenderer(config)
+                        .render(1, Map.of("http-in", List.of(member("10.0.0.1", 80, 1, false))));
+        assertThat(text)
+                .containsOnlyOnce("    maxconn")
+                .containsOnlyOnce("stats socket")
+                .containsOnlyOnce("stats timeout")
+                .contains("    server-state-file-name /s.", "    server srv1 10.0.0.1:80 ");
+        assertThat(new ConfigFile(config.haproxy()).validate(text)).isNull();
+        assertThat(global("maxconn 10")).containsOnlyOnce("    maxconn");
+        assertThat(global("stats socket /run/haproxy/admin.sock mode 660"))
+                .as("without the level that changes need")
+                .contains("stats socket /run/haproxy/admin.sock.admin mode 600 level admin");
+    }
+
+    /** As Red Hat's unit starts it, with one file for all that comes from the registry. */
+    @Test
+    void otherFilesOfHaproxyAreReadWithOurs() throws IOException {
+        Files.writeString(
+                folder.resolve("haproxy.cfg"),
+                """
+                defaults
+                    mode http
+                    timeout connect 5s
+                    timeout client 50s
+                    timeout server 50s
+                frontend site
+                    bind :10088
+                    default_backend web
+                """);
+        Files.writeString(
+                folder.resolve("web.tmpl"),
+                "# für alle\r\nbackend web\r\n    @servers web\r\n",
+                StandardCharsets.ISO_8859_1);
+        Path others = Files.createDirectory(folder.resolve("conf.d"));
+        Files.writeString(others.resolve("web.cfg"), "an earlier version");
+        Files.writeString(others.resolve("web.cfg.orig"), "not read");
+        RendererConfig config =
+                InputReader.parse(
+                        folder.resolve("in.yaml"),
+                        """
+                        haproxy:
+                          config: conf.d/web.cfg
+                          files: [haproxy.cfg, conf.d]
+                          template: web.tmpl
+                          binary: "%s"
+                        services: {web: {}}
+                        """
+                                .formatted(RealHaproxy.binary()));
+        var file = new ConfigFile(config.haproxy());
+        String text =
+                new ConfigRenderer(config).render(1, Map.of("web", List.of(Optional.empty())));
+        assertThat(file.validate(text)).isNull();
+        assertThat(file.validate("\n" + text.replace("disabled", "nothing")))
+                .startsWith("haproxy -c: \"server srv1 127.0.0.1:1 id 1 nothing check")
+                .contains("unknown keyword 'nothing'")
+                .doesNotContain(".check");
+    }
+
+    private String global(String line) {
+        RendererConfig config =
+                InputReader.parse(
+                        folder.resolve("in.yaml"),
+                        "haproxy: {global: [%s]}\nservices: {web: {bind: ':80'}}\n"
+                                .formatted(line));
+        return new ConfigRenderer(config).render(1, Map.of());
+    }
+
+    /**
+     * HAProxy itself reads every kind of line that can be written, without a warning that we cause.
+     */
+    @Test
+    void haproxyAcceptsAllOfIt() throws IOException {
+        RendererConfig config =
+                config(
+                        """
+                          web:
+                            bind: [":10080", "[::1]:10081"]
+                            balance: leastconn
+                            check: {path: "/health?x=1&y=$z", method: HEAD, host: "example.org:80", expect: "200-299,404"}
+                            server_options: maxconn 100 slowstart 5s
+                            frontend: ["option forwardfor", "http-request set-header X-A 'b c'"]
+                            backend: ["http-reuse safe"]
+                          plain: {bind: ":10082", check: {type: tcp}}
+                          unchecked: {bind: ":10083", check: {type: none}}
+                          db: {bind: ":10084", mode: tcp, balance: source}
+                          probed: {bind: ":10085", mode: tcp, check: {type: http, path: /up}}
+                          random: {bind: ":10086", balance: random}
+                        """);
+        Map<String, List<Optional<DesiredServer>>> slots = new LinkedHashMap<>();
+        config.services()
+                .forEach(service ->
+                        slots.put(
+                                service.key(),
+                                List.of(
+                                        member("10.0.0.1", 65535, 256, false),
+                                        member("fd00::1", 1, 0, true),
+                                        Optional.empty())));
+        String text = new ConfigRenderer(config).render(281474976710655L, slots);
+        assertThat(new ConfigFile(config.haproxy()).validate(text)).as(text).isNull();
+        Path state = Files.writeString(folder.resolve("state"), "1\n");
+        Path file =
+                Files.writeString(
+                        folder.resolve("all.cfg"),
+                        StateFiles.paths(config.haproxy())
+                                .matcher(text)
+                                .replaceAll(state.toString()));
+        Process strict =
+                new ProcessBuilder(RealHaproxy.binary(), "-dW", "-W", "-c", "-f", file.toString())
+                        .redirectErrorStream(true)
+                        .start();
+        assertThat(new String(strict.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
+                .doesNotContain("[WARNING]", "[ALERT]");
+    }
+
+    @Test
+    void aHaproxyThatIsTooOldIsNamed() throws IOException {
+        Path old =
+                Files.writeString(
+                        folder.resolve("haproxy"),
+                        "#!/bin/sh\necho 'HA-Proxy version 2.2.9-2 2021/02/06'\n[ $1 = -v ]\n");
+        assertThat(old.toFile().setExecutable(true)).isTrue();
+        RendererConfig config =
+                InputReader.parse(
+                        folder.resolve("in.yaml"),
+                        "haproxy: {binary: %s}\nservices: {web: {bind: ':80'}}\n".formatted(old));
+        assertThat(new ConfigFile(config.haproxy()).validate("", folder.resolve("c")))
+                .isEqualTo(old + " is HAProxy 2.2.9, and 2.4 or newer is needed");
+    }
+}

@@ -1,0 +1,273 @@
+package registry.haproxy.reconcile;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Clock;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.common.systemd.Notifier;
+import registry.haproxy.RealHaproxy;
+import registry.haproxy.RecordingRuntimeApi;
+import registry.haproxy.catalog.DesiredServer;
+import registry.haproxy.catalog.DesiredState;
+import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.catalog.HealthAnswer;
+import registry.haproxy.config.InputReader;
+import registry.haproxy.config.RendererConfig;
+import registry.haproxy.runtime.HaproxyVersion;
+
+class EngineTest {
+    @TempDir private Path folder;
+    private final RecordingRuntimeApi haproxy = new RecordingRuntimeApi();
+    private String template = "";
+    private RendererConfig config;
+    private DesiredState desired;
+    private StatusBoard status;
+    private Engine engine;
+
+    @BeforeEach
+    void begin() throws IOException {
+        Files.createDirectory(folder.resolve("run"));
+        config = input("");
+        desired = new DesiredState(folder.resolve("last-good.json"), Clock.systemUTC());
+        status = new StatusBoard(folder);
+        engine =
+                new Engine(
+                        config,
+                        desired,
+                        haproxy,
+                        new Reloader(config.haproxy(), null),
+                        null,
+                        status,
+                        new Notifier(Map.of(), 0, warning -> {}));
+    }
+
+    @AfterEach
+    void finishWrites() throws InterruptedException {
+        engine.finishWrites();
+    }
+
+    private RendererConfig input(String more) {
+        String text =
+                """
+                data_dir: data
+                haproxy: {%sconfig: haproxy.cfg, socket: run/ha.sock, binary: "%s"}
+                services:
+                  a: {bind: ":1001"}
+                  b: {bind: ":1002"}
+                %s
+                """
+                        .formatted(template, RealHaproxy.binary(), more);
+        return InputReader.parse(folder.resolve("in.yaml"), text);
+    }
+
+    private void answer(String key, int... lasts) {
+        List<DesiredServer> members = new ArrayList<>();
+        for (int last : lasts) {
+            members.add(
+                    new DesiredServer(
+                            new Endpoint(InetAddress.ofLiteral("10.0.0." + last), 80),
+                            1,
+                            false,
+                            "n/" + last));
+        }
+        var service =
+                config.services().stream()
+                        .filter(s -> s.key().equals(key))
+                        .findFirst()
+                        .orElseThrow();
+        desired.answered(
+                service, new HealthAnswer(members, Set.of(), Set.of(), Set.of(), List.of()), 1);
+    }
+
+    @Test
+    void outsOfAllServicesComeBeforeAllIns() {
+        haproxy.reply(
+                "show servers state",
+                RecordingRuntimeApi.HEADER
+                        + "3 a 1 srv1 127.0.0.1 0 5 1 9 1 0 0\n3 a 2 srv2 127.0.0.1 0 5 1 9 1 0 0\n4 b 1 srv1 10.0.0.7 2 4 1 9 80 0 0\n4 b 2 srv2 127.0.0.1 0 5 1 9 1 0 0\n4 b 3 srv3 10.0.0.3 2 4 1 9 80 0 0\n");
+        answer("a", 1);
+        answer("b", 2, 3);
+        engine.pass(Set.of(), true);
+        assertThat(haproxy.changes())
+                .containsExactly(
+                        "set server b/srv1 state maint",
+                        "set server a/srv1 addr 10.0.0.1 port 80",
+                        "set server a/srv1 state ready",
+                        "set server b/srv2 addr 10.0.0.2 port 80",
+                        "set server b/srv2 state ready");
+    }
+
+    /**
+     * HAProxy 2.6 takes port 99999 as 34463 without a word; whatever the reply, a slot with a wrong
+     * address must not serve.
+     */
+    @Test
+    void aSlotWhoseAddressWasNotTakenIsNotMadeReady() {
+        haproxy.reply(
+                "show servers state",
+                RecordingRuntimeApi.HEADER + "3 a 1 srv1 127.0.0.1 0 5 1 9 1 0 0\n");
+        haproxy.reply(
+                "set server a/srv1 addr 10.0.0.1 port 80",
+                "IP changed from '127.0.0.1' to '10.0.0.1', port changed from '1' to '34463' by 'stats socket command'");
+        answer("a", 1);
+        answer("b");
+        engine.pass(Set.of(), true);
+        assertThat(haproxy.changes()).containsExactly("set server a/srv1 addr 10.0.0.1 port 80");
+        assertThat(status.problem())
+                .contains("refuses \"set server a/srv1 addr 10.0.0.1 port 80\"");
+    }
+
+    @Test
+    void checkThatFailsDuringAReloadIsPassedToTheNewWorker() {
+        String server = RecordingRuntimeApi.HEADER + "3 a 1 srv1 10.0.0.1 %d 0 1 9 80 %d 0\n";
+        long version =
+                new ConfigRenderer(config, HaproxyVersion.OLDEST).version(Map.of("a", 1, "b", 8));
+        haproxy.reply("get var proc.cfgver", "proc.cfgver: type=sint value=<" + version + ">");
+        haproxy.reply("show info", "Version: 2.4\nPid: 7")
+                .reply("show servers state", server.formatted(0, 17));
+        answer("a", 1);
+        answer("b");
+        engine.pass(Set.of(), true);
+        haproxy.reply("show info", "Version: 2.4\nPid: 8")
+                .reply("show servers state", server.formatted(2, 15));
+        engine.pass(Set.of(), false);
+        assertThat(haproxy.changes()).containsExactly("set server a/srv1 health down");
+    }
+
+    @Test
+    void aServiceNobodyHasToldAboutIsLeftAsItIs() {
+        haproxy.reply(
+                "show servers state",
+                RecordingRuntimeApi.HEADER
+                        + "3 a 1 srv1 10.0.0.9 2 4 1 9 80 0 0\n4 b 1 srv1 10.0.0.7 2 4 1 9 80 0 0\n5 c 1 srv1 10.0.0.8 2 4 1 9 80 0 0\n");
+        answer("a", 9);
+        answer("b", 7);
+        engine.pass(Set.of(), true);
+        engine.replace(input("  c: {bind: \":1003\"}"));
+        engine.pass(Set.of(), true);
+        assertThat(haproxy.changes()).isEmpty();
+    }
+
+    @Test
+    void serversThatAreNotOursAreNotTouched() {
+        haproxy.reply(
+                "show servers state",
+                RecordingRuntimeApi.HEADER
+                        + "3 a 7 legacy 10.0.0.9 2 0 1 9 80 0 0\n9 other 1 srv1 10.0.0.7 2 0 1 9 80 0 0\n");
+        answer("a");
+        answer("b");
+        engine.pass(Set.of(), true);
+        assertThat(haproxy.changes()).isEmpty();
+    }
+
+    /** In a site's own section a cut request would fail, and a server may only have paused. */
+    @Test
+    void aSilentServerIsCutOffOnlyWhereHaproxySendsItsRequestsElsewhere() throws IOException {
+        Files.writeString(
+                folder.resolve("t"),
+                "listen a\n  bind :1001\n  @servers a\n@frontends\n@backend b\n");
+        template = "template: t, ";
+        engine.replace(input(""));
+        haproxy.reply(
+                "show servers state",
+                RecordingRuntimeApi.HEADER
+                        + "3 a 1 srv1 10.0.0.1 0 4 1 9 80 12 0\n4 b 1 srv1 10.0.0.2 0 4 1 9 80 12 0\n");
+        for (int backend = 3; backend <= 4; backend++) {
+            haproxy.reply("show stat " + backend + " 4 -1", "# pxname,svname,scur\nx,srv1,1\n");
+        }
+        for (int last = 1; last <= 2; last++) {
+            var critical = Set.of(new Endpoint(InetAddress.ofLiteral("10.0.0." + last), 80));
+            answer(config.services().get(last - 1).key(), last);
+            desired.answered(
+                    config.services().get(last - 1),
+                    new HealthAnswer(List.of(), critical, critical, Set.of(), List.of()),
+                    2);
+        }
+        await().until(() -> {
+            engine.pass(Set.of(), true);
+            return haproxy.changes().contains("shutdown sessions server b/srv1");
+        });
+        assertThat(haproxy.changes()).hasSize(1);
+    }
+
+    @Test
+    void withoutAMasterTheFileIsWrittenAndTheReloadAskedFor() throws Exception {
+        byte[] own = "# für alle\n".getBytes(StandardCharsets.ISO_8859_1);
+        Path file = Files.write(folder.resolve("haproxy.cfg"), own);
+        // HAProxy may run as a user of its own.
+        Set<PosixFilePermission> rights = PosixFilePermissions.fromString("rw-r--r--");
+        Files.setPosixFilePermissions(file, rights);
+        haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
+        answer("a", 1);
+        answer("b");
+        await().until(() -> {
+            engine.pass(Set.of(), true);
+            return status.problem() != null;
+        });
+        assertThat(Files.readString(file)).contains("server srv1 10.0.0.1:80 id 1 weight 1");
+        assertThat(Files.getPosixFilePermissions(file)).isEqualTo(rights);
+        assertThat(folder.resolve("haproxy.cfg.orig")).hasBinaryContent(own);
+        assertThat(status.problem()).contains("has to be reloaded by hand", file.toString());
+    }
+
+    @Test
+    void aReplyThatIsNotUnderstoodIsShownAndEndsNothing() {
+        haproxy.reply("show servers state", "Unknown command: 'show'");
+        answer("a", 1);
+        answer("b");
+        engine.pass(Set.of(), true);
+        assertThat(status.problem()).contains("show servers state answers");
+    }
+
+    @Test
+    void moreInstancesThanCanEverBePlacedAreShown() {
+        var servers = new StringBuilder(RecordingRuntimeApi.HEADER);
+        for (int number = 1; number <= 4096; number++) {
+            servers.append(
+                    ("3 a " + number + " srv")
+                            + number
+                            + " 10.1."
+                            + number / 256
+                            + "."
+                            + number % 256
+                            + " 2 4 1 9 80 0 0\n");
+        }
+        haproxy.reply("show servers state", servers.toString());
+        haproxy.reply("show stat 3 4 -1", "# pxname,svname,scur");
+        List<DesiredServer> members = new ArrayList<>();
+        for (int number = 1; number <= 4097; number++) {
+            members.add(
+                    new DesiredServer(
+                            new Endpoint(
+                                    InetAddress.ofLiteral(
+                                            "10.1." + number / 256 + "." + number % 256),
+                                    80),
+                            1,
+                            false,
+                            "n/x"));
+        }
+        desired.answered(
+                config.services().getFirst(),
+                new HealthAnswer(members, Set.of(), Set.of(), Set.of(), List.of()),
+                1);
+        answer("b");
+        engine.pass(Set.of(), true);
+        assertThat(haproxy.changes()).isEmpty();
+        assertThat(status.problem()).contains("a: no slots for 1 instances");
+    }
+}

@@ -1,0 +1,246 @@
+package registry.haproxy.reconcile;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.sun.net.httpserver.HttpServer;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.common.client.RegistryClient;
+import registry.api.json.Json;
+import registry.haproxy.RealHaproxy;
+import registry.haproxy.catalog.DesiredServer;
+import registry.haproxy.catalog.DesiredState;
+import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.catalog.HealthAnswer;
+import registry.haproxy.config.InputReader;
+import registry.haproxy.config.RendererConfig;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+
+class PublishedServicesTest {
+    @TempDir private Path folder;
+    private DesiredState desired;
+    private RendererConfig served;
+    private PublishedServices published;
+    private List<RegistryClient> agents = List.of();
+
+    @BeforeEach
+    void begin() {
+        served =
+                InputReader.parse(
+                        folder.resolve("in.yaml"),
+                        """
+                        data_dir: data
+                        haproxy: {config: haproxy.cfg, socket: ha.sock, binary: %s, defaults: ["backend web:taken"]}
+                        frontends: {web: {bind: "127.0.0.1:80"}}
+                        publish: [{tag: public, frontend: web, host: "{name}.org"}]
+                        """
+                                .formatted(RealHaproxy.binary()));
+        desired = new DesiredState(folder.resolve("last-good.json"), Clock.systemUTC());
+        published = new PublishedServices(served, desired, () -> agents, config -> served = config);
+    }
+
+    private List<String> list(String... names) {
+        Map<String, List<String>> services = new TreeMap<>();
+        for (String name : names) {
+            services.put(name, List.of("public", "x"));
+        }
+        services.put("other", List.of("x"));
+        published.take(Json.tree(Json.write(services)));
+        return served.services().stream().map(ServiceConfig::key).toList();
+    }
+
+    @Test
+    void oneThatIsGoneKeepsItsPlaceUntilAnotherComes() {
+        assertThat(list()).isEmpty();
+        assertThat(list("b")).containsExactly("web:b");
+        assertThat(list()).containsExactly("web:b");
+        assertThat(list("a")).containsExactly("web:a");
+        var server = new DesiredServer(new Endpoint(InetAddress.ofLiteral("::1"), 1), 1, false, "");
+        desired.answered(
+                served.services().getFirst(),
+                new HealthAnswer(List.of(server), Set.of(), Set.of(), Set.of(), List.of()),
+                1);
+        // Lost by the registry, and still served.
+        assertThat(list("A")).containsExactly("web:a");
+        assertThat(served.unpublishedServices()).containsExactly("A: its host is that of web:a");
+    }
+
+    /** Imported data is not subject to the registry's limits. */
+    @Test
+    void oversizedServiceNameDoesNotBlockOtherServices() {
+        assertThat(list("a".repeat(60_000), "shop")).containsExactly("web:shop");
+    }
+
+    @Test
+    void oneThatHaproxyRefusesDoesNotKeepTheOthersOut() {
+        assertThat(list("a", "b", "s", "taken", "z"))
+                .containsExactly("web:a", "web:b", "web:s", "web:z");
+        assertThat(served.unpublishedServices())
+                .singleElement()
+                .asString()
+                .startsWith("taken: haproxy -c: ")
+                .contains("web:taken");
+        assertThat(list("a", "b", "n", "s", "taken", "z")).hasSize(5).contains("web:n");
+        // An input that was read again meets the same.
+        published.replace(served.with(served.dataDir(), List.of(), List.of()));
+        assertThat(served.services()).hasSize(5);
+    }
+
+    /** Each connection may be a handshake of TLS. */
+    @Test
+    void theRegistryIsAskedOverOneConnection() throws Exception {
+        Set<Integer> connections = ConcurrentHashMap.newKeySet();
+        var asked = new CountDownLatch(2);
+        HttpServer registry = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        registry.createContext(
+                "/v1/catalog/services",
+                exchange -> {
+                    connections.add(exchange.getRemoteAddress().getPort());
+                    exchange.sendResponseHeaders(200, 2);
+                    exchange.getResponseBody().write(new byte[] {'{', '}'});
+                    exchange.close();
+                    asked.countDown();
+                });
+        registry.start();
+        int port = registry.getAddress().getPort();
+        agents = List.of(new RegistryClient(URI.create("http://127.0.0.1:" + port), null));
+        Thread asking = Thread.startVirtualThread(published);
+        try {
+            assertThat(asked.await(10, TimeUnit.SECONDS)).isTrue();
+        } finally {
+            asking.interrupt();
+            registry.stop(0);
+        }
+        assertThat(connections).hasSize(1);
+    }
+
+    @Test
+    void ofTooManyTheOldestArePublished() throws Exception {
+        HttpServer registry = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        registry.createContext(
+                "/v1/catalog/",
+                exchange -> {
+                    String path = exchange.getRequestURI().getPath();
+                    Map<String, List<String>> all = new TreeMap<>();
+                    for (int number = 0; number <= 1000; number++) {
+                        all.put("n" + number, List.of("public"));
+                    }
+                    byte[] body =
+                            path.endsWith("/services")
+                                    ? Json.write(all)
+                                    : "[{\"CreateIndex\": %s}]"
+                                            .formatted(path.endsWith("/n7") ? 9 : 8)
+                                            .getBytes(US_ASCII);
+                    exchange.sendResponseHeaders(200, body.length);
+                    exchange.getResponseBody().write(body);
+                    exchange.close();
+                });
+        registry.start();
+        int port = registry.getAddress().getPort();
+        RendererConfig input =
+                InputReader.parse(
+                        folder.resolve("in.yaml"),
+                        """
+                        agents: http://127.0.0.1:%d
+                        data_dir: data
+                        frontends: {web: {bind: "127.0.0.1:80"}}
+                        publish: [{tag: public, frontend: web, host: "{name}.org"}]
+                        """
+                                .formatted(port));
+        try {
+            assertThat(PublishedServices.ask(input).unpublishedServices())
+                    .containsExactly("n7: more than 1000 services have the tag public");
+        } finally {
+            registry.stop(0);
+        }
+    }
+
+    private static RendererConfig complete(Map<String, Set<String>> listed) {
+        RendererConfig input =
+                InputReader.parse(
+                        Path.of("/etc/in.yaml"),
+                        """
+                        frontends: {web: {bind: ":80"}}
+                        services:
+                          shop: {route: {frontend: web, hosts: Own.Example.org, paths: /x}}
+                        publish:
+                          - {tag: public, frontend: web, host: "{name}.example.org", drain: 5m, tags: eu, backup: dc2, filter: a is empty}
+                          - {tag: static, frontend: web, host: "{name}-static.example.org", backup: shop}
+                        """);
+        return PublishedServices.complete(input, listed, Map.of("bad", "no"));
+    }
+
+    private static List<String> keys(RendererConfig config) {
+        return config.services().stream()
+                .map(ServiceConfig::key)
+                .filter(key -> !key.endsWith(":dc2"))
+                .toList();
+    }
+
+    @Test
+    void aServiceHasTheKeysOfTheRuleAndAHostOfItsName() {
+        List<ServiceConfig> services = complete(Map.of("shop", Set.of("public", "x"))).services();
+        ServiceConfig shop = services.get(1);
+        assertThat(shop.key()).isEqualTo("web:shop");
+        assertThat(shop.routes().getFirst().keys()).containsExactly("shop.example.org/");
+        assertThat(shop.drain()).hasMinutes(5);
+        assertThat(shop.balance()).isEqualTo("roundrobin");
+        assertThat(shop.check().host()).isEqualTo("shop.example.org");
+        // Who may register "SHOP" may not serve for "shop".
+        assertThat(shop.filter()).isEqualTo("(a is empty) and Service.Service == `shop`");
+        assertThat(shop.tags()).containsExactly("public", "eu");
+        assertThat(services.get(2).key()).isEqualTo("web:shop:dc2").isEqualTo(shop.standby());
+        assertThat(services.get(2).datacenter()).isEqualTo("dc2");
+        assertThat(services).hasSize(3);
+    }
+
+    @Test
+    void nobodyTakesTheHostOfAnother() {
+        Map<String, Set<String>> listed = new LinkedHashMap<>();
+        for (String name : List.of("Blog", "blog", "own", "a-static", "bad")) {
+            listed.put(name, Set.of("public"));
+        }
+        listed.put("a", Set.of("static"));
+        listed.put("both", Set.of("public", "static"));
+        RendererConfig config = complete(listed);
+        assertThat(keys(config)).containsExactly("shop", "web:Blog", "web:a-static", "web:both");
+        assertThat(config.unpublishedServices())
+                .containsExactly(
+                        "blog: its host is that of web:Blog",
+                        "own: its host is that of shop",
+                        "bad: no",
+                        "a: its host is that of web:a-static");
+    }
+
+    @Test
+    void namesThatNoHostHasAndTooManyAreLeftOut() {
+        Map<String, Set<String>> listed = new LinkedHashMap<>();
+        for (String name : List.of("a b", "-a", "a.b", "", "é", "x".repeat(64), "a{b}", "a\r\nb")) {
+            listed.put(name, Set.of("static"));
+        }
+        for (int number = 0; number < 10_000; number++) {
+            listed.put("n" + number, Set.of("static"));
+        }
+        RendererConfig config = complete(listed);
+        assertThat(keys(config)).hasSize(1 + 1000).contains("web:n999");
+        assertThat(config.unpublishedServices())
+                .hasSize(20)
+                .startsWith("a b: a host can't have this name")
+                .contains("a\\r\\nb: a host can't have this name");
+    }
+}

@@ -1,0 +1,162 @@
+package registry.haproxy.reconcile;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.net.SocketTimeoutException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.haproxy.RealHaproxy;
+import registry.haproxy.RecordingRuntimeApi;
+import registry.haproxy.config.InputReader;
+import registry.haproxy.config.RendererConfig.HaproxyConfig;
+import registry.haproxy.runtime.Master;
+
+class ReloaderTest {
+    private static final String TEXT =
+            "defaults\n  timeout connect 1s\n  timeout client 1s\n  timeout server 1s\nlisten a\n  bind :1001\n";
+
+    @TempDir private Path folder;
+    private final RecordingRuntimeApi worker =
+            new RecordingRuntimeApi().reply("show info", "Pid: 7");
+    private long now;
+    private int requested;
+    private boolean slow;
+    private boolean loading;
+    private boolean failing;
+    private int listedWorker = 7;
+    private Reloader reloader;
+
+    @BeforeEach
+    void begin() throws IOException {
+        Files.createDirectory(folder.resolve("run"));
+        HaproxyConfig haproxy =
+                InputReader.parse(
+                                folder.resolve("in.yaml"),
+                                """
+                                data_dir: data
+                                haproxy: {config: haproxy.cfg, socket: run/ha.sock, binary: "%s"}
+                                services: {a: {bind: ":1001"}}
+                                """
+                                        .formatted(RealHaproxy.binary()))
+                        .haproxy();
+        reloader = new Reloader(haproxy, new Master(this::master), () -> now);
+    }
+
+    private String master(String command) throws IOException {
+        if (loading) {
+            throw new IOException("connection refused");
+        }
+        if (command.equals("reload")) {
+            requested++;
+            loading = slow;
+            if (slow) {
+                throw new IOException("no answer", new SocketTimeoutException());
+            }
+            return "";
+        }
+        return "1 master 0 [failed: %d]\n%d worker 1"
+                .formatted(failing ? requested : 0, listedWorker);
+    }
+
+    private void step(long version, String text, long loaded) throws IOException {
+        var config = new RenderedConfig(version, text, folder.resolve("state"), "1\n");
+        reloader.step(config, null, loaded, worker.connect());
+    }
+
+    private void stepFor(Duration time) throws IOException {
+        for (long end = now + time.toNanos(); now < end; now += Duration.ofMillis(100).toNanos()) {
+            step(5, TEXT, 0);
+        }
+    }
+
+    /** HAProxy was started with another file, or sees a copy of it in its container. */
+    @Test
+    void aHaproxyThatDoesNotReadTheFileIsNotReloadedForEver() throws IOException {
+        stepFor(Duration.ofSeconds(20));
+        assertThat(requested).isEqualTo(3);
+        assertThat(reloader.rejection())
+                .contains("does not run " + folder.resolve("haproxy.cfg"), "-f");
+    }
+
+    /** Each failed load keeps clients out for a while. */
+    @Test
+    void aLoadThatFailsIsTriedLessAndLessOften() throws IOException {
+        failing = true;
+        stepFor(Duration.ofHours(1));
+        assertThat(requested).isEqualTo(7);
+        // Another structure would meet the same port.
+        step(6, TEXT, 0);
+        assertThat(requested).isEqualTo(7);
+        reloader.forgetRejection();
+        stepFor(Duration.ofSeconds(1));
+        assertThat(requested).isEqualTo(8);
+    }
+
+    @Test
+    void whatNeverRanDoesNotReplaceTheLastGoodFile() throws IOException {
+        String good = "# set-var proc.cfgver int(1)\n";
+        Files.writeString(folder.resolve("haproxy.cfg"), good);
+        String next = TEXT + "# set-var proc.cfgver int(5)\n";
+        while (requested < 4) {
+            step(5, next, 1);
+            now += Duration.ofMillis(100).toNanos();
+        }
+        assertThat(folder.resolve("haproxy.cfg")).hasContent(next);
+        assertThat(folder.resolve("haproxy.cfg.good")).hasContent(good);
+    }
+
+    /** As on Red Hat, where nothing makes /run/haproxy. */
+    @Test
+    void aSocketWithoutItsDirectoryIsNotConfigured() throws IOException {
+        Files.delete(folder.resolve("run"));
+        stepFor(Duration.ofSeconds(1));
+        assertThat(requested).isZero();
+        assertThat(reloader.rejection())
+                .isEqualTo("haproxy.socket: there is no directory " + folder.resolve("run"));
+    }
+
+    @Test
+    void whatSomebodyElseWroteIsKeptBesideTheFile() throws IOException {
+        step(5, TEXT, 5);
+        Path file = folder.resolve("haproxy.cfg");
+        Files.writeString(file, "# by hand\n");
+        step(5, TEXT, 5);
+        assertThat(file).hasContent(TEXT);
+        assertThat(folder.resolve("haproxy.cfg.edited")).hasContent("# by hand\n");
+    }
+
+    /** Thousands of certificates take many seconds, in which the master does not answer. */
+    @Test
+    void aSlowLoadIsNotALostReload() throws IOException {
+        slow = true;
+        stepFor(Duration.ofSeconds(30));
+        loading = false;
+        step(5, TEXT, 5);
+        assertThat(requested).isEqualTo(1);
+        assertThat(reloader.isPending()).isFalse();
+        assertThat(reloader.reloads()).isEqualTo(1);
+    }
+
+    /** The master of HAProxy 3.1 and later lists the new worker while that is still loading. */
+    @Test
+    void startsNoReloadWhileAnotherIsRunning() throws IOException {
+        listedWorker = 8;
+        stepFor(Duration.ofSeconds(10));
+        assertThat(requested).isZero();
+
+        worker.reply("show info", "Pid: 8");
+        stepFor(Duration.ofSeconds(1));
+        assertThat(requested).as("while stick tables are handed over").isZero();
+        stepFor(Duration.ofSeconds(2));
+        assertThat(requested).isEqualTo(1);
+
+        listedWorker = 9;
+        stepFor(Duration.ofSeconds(30));
+        assertThat(requested).isEqualTo(1);
+    }
+}

@@ -1,0 +1,221 @@
+package registry.haproxy.reconcile;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.api.json.Json;
+import registry.haproxy.RecordingRuntimeApi;
+import registry.haproxy.catalog.CatalogWatches;
+import registry.haproxy.catalog.DesiredServer;
+import registry.haproxy.catalog.DesiredState;
+import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.catalog.HealthAnswer;
+import registry.haproxy.catalog.SkippedInstance;
+import registry.haproxy.config.InputReader;
+import registry.haproxy.config.RendererConfig;
+import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.runtime.Certificates;
+import registry.haproxy.runtime.FailedRequests;
+import registry.haproxy.runtime.Slot;
+
+class StatusBoardTest {
+    @TempDir private Path folder;
+    private final FailedRequests failed = new FailedRequests();
+
+    private RendererConfig config(int port) {
+        return InputReader.parse(
+                folder.resolve("in.yaml"),
+                "agents: [http://127.0.0.1:%d]\ndata_dir: data\nservices: {web: {bind: ':80'}}\n"
+                        .formatted(port));
+    }
+
+    private static Endpoint endpoint(int last) {
+        return new Endpoint(InetAddress.ofLiteral("10.0.0." + last), 80);
+    }
+
+    private static Slot slot(int number, int last, int admin, int operational, int check) {
+        return new Slot(
+                3, number, "srv" + number, endpoint(last), admin, operational, 1, 9, check, 0);
+    }
+
+    private ObjectNode report(RendererConfig config, int members, List<Slot> slots) {
+        var desired = new DesiredState(folder.resolve("last-good.json"), Clock.systemUTC());
+        var servers = new ArrayList<DesiredServer>();
+        for (int last = 1; last <= members; last++) {
+            servers.add(new DesiredServer(endpoint(last), 1, false, "n" + last + "/web"));
+        }
+        var answer =
+                new HealthAnswer(
+                        servers,
+                        Set.of(),
+                        Set.of(),
+                        Set.of(),
+                        List.of(new SkippedInstance("n0/web", "no address")));
+        desired.answered(config.services().getFirst(), answer, 1);
+        ServiceConfig web = config.services().getFirst();
+        ObjectNode status = Json.mapper().createObjectNode().put("inSync", false);
+        status.putArray("services").add(StatusBoard.of(web, desired.view(web), slots, failed));
+        return ReportPublisher.bounded(status);
+    }
+
+    @Test
+    void requestsThatFailAreCountedWhateverTheChecksSay() throws IOException {
+        List<Slot> slots = List.of(slot(1, 1, 0, 2, 6), slot(2, 2, 0, 2, 6));
+        // Both answer; then the first with errors, and the second no more.
+        failed(0, "web,srv1,50,50,0 web,srv2,50,50,0 web,BACKEND,100,100,0");
+        assertThat(report(config(1), 2, slots).at("/services/0/failedPercent").asInt()).isZero();
+        failed(4, "web,srv1,70,70,20 web,srv2,70,50,0 web,BACKEND,140,120,20");
+        JsonNode web = report(config(1), 2, slots).at("/services/0");
+        assertThat(web.path("failedPercent").asInt()).isEqualTo(50);
+        assertThat(web.path("failingServers").toString()).isEqualTo("[\"n1/web\"]");
+        failed(10, "web,srv1,90,90,40 web,srv2,90,50,0 web,BACKEND,180,140,40");
+        web = report(config(1), 2, slots).at("/services/0");
+        assertThat(web.path("failedPercent").asInt()).isEqualTo(100);
+        assertThat(web.path("failingServers").toString()).isEqualTo("[\"n1/web\",\"n2/web\"]");
+        // A reload begins anew.
+        failed(11, "web,srv1,1,1,0 web,srv2,1,1,0 web,BACKEND,2,2,0");
+        assertThat(report(config(1), 2, slots).at("/services/0/failedPercent").asInt()).isZero();
+    }
+
+    /** Lets HAProxy have counted sessions, requests and errors some seconds after the start. */
+    private void failed(int seconds, String rows) throws IOException {
+        String reply = "# pxname,svname,stot,req_tot,hrsp_5xx\n" + rows.replace(' ', '\n');
+        failed.look(
+                new RecordingRuntimeApi().reply("show stat -1 6 -1", reply).connect(),
+                SECONDS.toNanos(seconds));
+    }
+
+    @Test
+    void eachServerWithWhichHaproxyDiffersIsNamed() {
+        List<Slot> slots =
+                List.of(
+                        slot(1, 1, 0, 2, 6),
+                        slot(2, 2, 0, 0, 8),
+                        slot(3, 3, 8, 2, 6),
+                        slot(4, 4, 1, 2, 6),
+                        slot(5, 9, 0, 2, 6));
+        JsonNode web = report(config(1), 4, slots).path("services").path(0);
+        assertThat(web.toString())
+                .startsWith(
+                        """
+                        {"key":"web","service":"web","datacenter":null,"instances":4,"up":1,"down":1,"drained":1,"skipped":1,"stale":false,\
+                        """
+                                .strip());
+        assertThat(web.path("differences"))
+                .extracting(one -> one.path("server").asText() + " " + one.path("state").asText())
+                .containsExactly("n2/web down", "n4/web missing", "srv5 extra", "n0/web skipped");
+        assertThat(web.path("differences").path(0).path("reason").asText())
+                .isEqualTo("can't connect");
+    }
+
+    @Test
+    void certificatesThatExpireSoonAreFound() throws IOException {
+        var haproxy =
+                new RecordingRuntimeApi()
+                        .reply("show ssl cert", "# filename\n/a.pem\n/b.pem\n")
+                        .reply(
+                                "show ssl cert /a.pem",
+                                "Status: Used\nnotAfter: Dec  4 04:59:22 2026 GMT")
+                        .reply("show ssl cert /b.pem", "notAfter: Dec 24 04:59:22 2026 GMT");
+        Instant end = Instant.parse("2026-12-04T04:59:22Z");
+        assertThat(Certificates.endingBefore(end.plusSeconds(1), haproxy.connect()))
+                .isEqualTo(Map.of("/a.pem", end));
+    }
+
+    @Test
+    void itIsBounded() {
+        JsonNode web = report(config(1), 200, List.of()).path("services").path(0);
+        assertThat(web.path("differences")).hasSize(20);
+        assertThat(web.path("omittedDifferences").asInt()).isEqualTo(181);
+    }
+
+    /** Sessions and keys as a registry has them. */
+    private static final class Store implements AutoCloseable {
+        private final HttpServer server;
+        private final Map<String, String> values = new ConcurrentHashMap<>();
+        private final Map<String, String> holders = new ConcurrentHashMap<>();
+        private final AtomicInteger sessions = new AtomicInteger();
+
+        Store() throws IOException {
+            server =
+                    HttpServer.create(
+                            new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+            server.createContext("/v1/", this::answer);
+            server.start();
+        }
+
+        private void answer(HttpExchange exchange) throws IOException {
+            String path = exchange.getRequestURI().getPath();
+            String body = new String(exchange.getRequestBody().readAllBytes(), UTF_8);
+            String last = path.substring(path.lastIndexOf('/') + 1);
+            String answer = "true";
+            if (path.equals("/v1/session/create")) {
+                answer = "{\"ID\":\"s" + sessions.incrementAndGet() + "\"}";
+            } else if (path.startsWith("/v1/session/info/")) {
+                answer = "[{\"Node\":\"lb1\"}]";
+            } else if (path.startsWith("/v1/session/destroy/")) {
+                holders.entrySet().removeIf(held -> held.getValue().equals(last));
+            } else if (exchange.getRequestMethod().equals("DELETE")) {
+                values.remove(path);
+            } else {
+                String session = exchange.getRequestURI().getQuery().substring("acquire=".length());
+                if (holders.computeIfAbsent(path, free -> session).equals(session)) {
+                    values.put(path, body);
+                } else {
+                    answer = "false";
+                }
+            }
+            exchange.sendResponseHeaders(200, answer.length());
+            exchange.getResponseBody().write(answer.getBytes(UTF_8));
+            exchange.close();
+        }
+
+        @Override
+        public void close() {
+            server.stop(0);
+        }
+    }
+
+    @Test
+    void itStandsInTheRegistryAndIsHeldAsLongAsTheCompanionRuns() throws Exception {
+        try (var store = new Store()) {
+            RendererConfig config = config(store.server.getAddress().getPort());
+            String key = "/v1/kv/registry-haproxy/lb1" + config.dataDir();
+            var publisher =
+                    new ReportPublisher(
+                            config.dataDir(),
+                            () -> CatalogWatches.clients(config),
+                            () -> report(config, 1, List.of()));
+            Thread running = Thread.ofVirtual().start(publisher);
+            await().atMost(20, SECONDS).until(() -> store.values.containsKey(key));
+            assertThat(store.values.get(key)).contains("\"node\":\"lb1\"", "\"state\":\"missing\"");
+            running.interrupt();
+            running.join();
+            publisher.withdraw(false);
+            assertThat(store.holders).isEmpty();
+            assertThat(store.values.get(key)).contains("\"reportedAt\":\"2");
+            publisher.withdraw(true);
+            assertThat(store.values).isEmpty();
+        }
+    }
+}

@@ -1,0 +1,149 @@
+package registry.rpc;
+
+
+
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import registry.api.ApiException;
+import registry.api.Txn;
+import registry.api.json.Strings;
+
+/**
+ * The size limits of a request, which are the same over HTTP and on the RPC port. They are checked
+ * before a route sees the request. {@code FieldLimits} limits the data that a request stores.
+ */
+public record RequestLimits(BodyLimits bodies) {
+    public static final int MAX_TOKEN_LENGTH = 1024;
+
+    /**
+     * The limit for the name in a path. It is far above the limits for new data, because imported
+     * data must remain readable and deletable. Consul accepts no longer URL.
+     */
+    static final int MAX_LOOKUP_LENGTH = 1 << 20;
+
+    static final int MAX_PARAMETERS = 1024;
+    static final int MAX_PARAMETERS_LENGTH = 128 << 10;
+
+    /** The limit for the method name and the client address, which the agent fills in. */
+    private static final int MAX_HEADER_LENGTH = 256;
+
+    private static final int MAX_TXN_OPS = 128;
+    private static final int MAX_QUOTED_LENGTH = 64;
+
+    /**
+     * Checks everything but the body. These limits are fixed, so an agent also applies them before
+     * it sends a request.
+     *
+     * @throws ApiException BAD_REQUEST if a limit is exceeded
+     */
+    public static void checkEnvelope(ServerRequest request) {
+        checkLength("RPC method", request.method(), MAX_HEADER_LENGTH);
+        checkLength("client address", request.client(), MAX_HEADER_LENGTH);
+        // The name of a read-only transaction is the transaction, which checkTxn limits.
+        if (!request.method().equals(ServerRequest.TXN_READ)) {
+            checkLength("name in the path", request.name(), MAX_LOOKUP_LENGTH);
+        }
+        if (request.token().length() > MAX_TOKEN_LENGTH) {
+            throw ApiException.badRequest(
+                    "Token is too long (%d > %d characters)",
+                    request.token().length(), MAX_TOKEN_LENGTH);
+        }
+        int count = 0;
+        long length = 0;
+        for (Map.Entry<String, List<String>> parameter : request.params().entrySet()) {
+            for (String value : parameter.getValue()) {
+                count++;
+                length += parameter.getKey().length() + value.length();
+            }
+        }
+        if (count > MAX_PARAMETERS) {
+            throw ApiException.badRequest(
+                    "Too many query parameters (%d > %d)", count, MAX_PARAMETERS);
+        }
+        if (length > MAX_PARAMETERS_LENGTH) {
+            throw ApiException.badRequest(
+                    "Query parameters are too long (%d > %d characters)",
+                    length, MAX_PARAMETERS_LENGTH);
+        }
+    }
+
+    /**
+     * Checks the length of a string.
+     *
+     * @param field where the string appears in the request
+     * @throws ApiException BAD_REQUEST if it has more than {@code maxLength} characters
+     */
+    public static void checkLength(String field, String value, int maxLength) {
+        if (value.length() > maxLength) {
+            throw ApiException.badRequest(
+                    "Invalid %s: \"%s...\" is too long (%d > %d characters)",
+                    field, Strings.truncate(value, MAX_QUOTED_LENGTH), value.length(), maxLength);
+        }
+    }
+
+    /** Returns the maximum size of the body of an HTTP route, in bytes. */
+    public int maxBodyBytes(Set<Trait> traits) {
+        if (traits.contains(Trait.VALUE_BODY)) {
+            return bodies.kvMaxValueSize();
+        }
+        return traits.contains(Trait.TXN_BODY) ? bodies.txnMaxReqLen() : bodies.jsonMaxBodySize();
+    }
+
+    /** Returns the error for a body above {@link #maxBodyBytes}, with Consul's message. */
+    public ApiException bodyTooLarge(Set<Trait> traits, long bytes) {
+        String consulDocs = "https://www.consul.io/docs/agent/options.html#";
+        String setting =
+                traits.contains(Trait.VALUE_BODY)
+                        ? consulDocs + "kv_max_value_size."
+                        : traits.contains(Trait.TXN_BODY)
+                                ? consulDocs + "txn_max_req_len."
+                                : "limits.json_max_body_size";
+        return tooLarge(
+                "Request body(%d bytes) too large, max size: %d bytes. See %s",
+                bytes, maxBodyBytes(traits), setting);
+    }
+
+    /**
+     * Checks the number of operations in a transaction.
+     *
+     * @throws ApiException TOO_LARGE if there are too many
+     */
+    public static void checkTxnOps(int count) {
+        if (count > MAX_TXN_OPS) {
+            throw tooLarge(
+                    "Transaction contains too many operations (%d > %d)", count, MAX_TXN_OPS);
+        }
+    }
+
+    /**
+     * Checks a decoded transaction. The size of its JSON cannot be used, because the agent encodes
+     * the transaction again and adds defaults.
+     *
+     * @throws ApiException TOO_LARGE if a limit is exceeded
+     */
+    public void checkTxn(Txn txn) {
+        checkTxnOps(txn.ops().size());
+        long totalBytes = 0;
+        for (Txn.Op op : txn.ops()) {
+            Txn.Kv kv = op.kv();
+            if (kv == null) {
+                continue;
+            }
+            int valueBytes = kv.value() == null ? 0 : kv.value().length;
+            if (valueBytes > bodies.kvMaxValueSize()) {
+                throw tooLarge(
+                        "Value for key \"%s\" is too large (%d > %d bytes)",
+                        kv.key(), valueBytes, bodies.kvMaxValueSize());
+            }
+            totalBytes += kv.key().length() + valueBytes;
+        }
+        if (totalBytes > bodies.txnMaxReqLen()) {
+            throw bodyTooLarge(Set.of(Trait.TXN_BODY), totalBytes);
+        }
+    }
+
+    private static ApiException tooLarge(String format, Object... values) {
+        return new ApiException(ApiException.Kind.TOO_LARGE, format.formatted(values));
+    }
+}

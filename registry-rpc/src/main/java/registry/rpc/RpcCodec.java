@@ -1,0 +1,303 @@
+package registry.rpc;
+
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
+import registry.api.json.Json;
+import registry.common.util.Bytes;
+
+/** Encodes the bodies of RPC frames, which docs/internals/rpc.md describes. */
+public final class RpcCodec {
+    public static final byte ASK = 1;
+    public static final byte PIECE = 2;
+    public static final byte DROP = 3;
+    public static final byte STATUS = 4;
+
+    /** Requests above this are refused unread. */
+    public static final int MAX_REQUEST_BYTES = 4 << 20;
+
+    /** A blocking query with a longer wait returns after this time. */
+    private static final Duration MAX_WAIT = Duration.ofDays(1);
+
+    private static final byte FORWARDED = 1;
+    private static final byte NUMBERED = 2;
+    private static final byte WRITES = 4;
+    private static final byte STREAMED = 8;
+    private static final byte RETRY = 16;
+    private static final int ASK_HEAD = 1 + 1 + Integer.BYTES + 3 * Long.BYTES;
+
+    private static final byte KNOWN_LEADER = 1;
+    private static final byte FILTERED = 2;
+    private static final byte IN_PIECES = 4;
+    private static final int ANSWER_HEAD = 1 + 1 + Short.BYTES + 2 * Long.BYTES;
+
+    private static final byte FINE = 0;
+    private static final byte ERROR = 1;
+    private static final Consistency[] CONSISTENCIES = Consistency.values();
+
+    private RpcCodec() {}
+
+    /** The bytes do not match the type of their frame. */
+    public static final class Malformed extends Exception {
+        private static final long serialVersionUID = 1L;
+
+        Malformed(Throwable cause) {
+            super(cause);
+        }
+    }
+
+    /**
+     * One attempt to have a request answered.
+     *
+     * @param forwarded a server sent it on: it must not be sent on again
+     * @param id the asker's number, by which it may drop the request, and fetch a large answer
+     * @param write null for a read, and for a write that is sent once only
+     */
+    public record Ask(
+            boolean forwarded,
+            int patienceMillis,
+            long id,
+            @Nullable RequestId write,
+            ServerRequest request) {
+        public byte[] bytes() {
+            int flags =
+                    (forwarded ? FORWARDED : 0)
+                            | (write == null ? 0 : NUMBERED)
+                            | (write != null && write.isRetry() ? RETRY : 0)
+                            | (request.isWrite() ? WRITES : 0)
+                            | (request.streamed() ? STREAMED : 0);
+            var texts = new ArrayList<String>();
+            texts.addAll(
+                    List.of(request.method(), request.name(), request.token(), request.client()));
+            request.params()
+                    .forEach((name, values) ->
+                            values.forEach(value -> {
+                                texts.add(name);
+                                texts.add(value);
+                            }));
+            byte[] number =
+                    write == null
+                            ? Bytes.NONE
+                            : Bytes.of(write.client(), write.number(), write.oldest());
+            return join(
+                    ASK_HEAD,
+                    out ->
+                            out.put((byte) flags)
+                                    .put((byte) request.consistency().ordinal())
+                                    .putInt(patienceMillis)
+                                    .putLong(id)
+                                    .putLong(request.minIndex())
+                                    .putLong(request.maxWait().toNanos()),
+                    texts,
+                    number,
+                    request.body());
+        }
+
+        public static Ask of(byte[] bytes) throws Malformed {
+            return read(
+                    bytes,
+                    in -> {
+                        byte flags = in.get();
+                        Consistency consistency = CONSISTENCIES[in.get()];
+                        int patience = in.getInt();
+                        long id = in.getLong();
+                        long index = in.getLong();
+                        Duration wait =
+                                Duration.ofNanos(Math.clamp(in.getLong(), 0, MAX_WAIT.toNanos()));
+                        List<String> texts = texts(in);
+                        Map<String, List<String>> params = new TreeMap<>();
+                        for (int at = 4; at < texts.size(); at += 2) {
+                            params.computeIfAbsent(texts.get(at), _ -> new ArrayList<>(1))
+                                    .add(texts.get(at + 1));
+                        }
+                        RequestId write =
+                                (flags & NUMBERED) == 0
+                                        ? null
+                                        : new RequestId(
+                                                Bytes.text(in),
+                                                in.getLong(),
+                                                in.getLong(),
+                                                (flags & RETRY) != 0);
+                        return new Ask(
+                                (flags & FORWARDED) != 0,
+                                patience,
+                                id,
+                                write,
+                                new ServerRequest(
+                                        texts.get(0),
+                                        texts.get(1),
+                                        params,
+                                        consistency,
+                                        index,
+                                        wait,
+                                        texts.get(2),
+                                        (flags & STREAMED) != 0,
+                                        texts.get(3),
+                                        (flags & WRITES) == 0 ? null : Bytes.rest(in)));
+                    });
+        }
+    }
+
+    /** A head, texts behind their number, each behind its length, and more bytes. */
+    private static byte[] join(
+            int headBytes, Consumer<ByteBuffer> head, List<String> texts, byte[]... more) {
+        byte[][] all = new byte[texts.size()][];
+        int length = headBytes + Short.BYTES;
+        for (int at = 0; at < all.length; at++) {
+            all[at] = texts.get(at).getBytes(StandardCharsets.UTF_8);
+            length += Integer.BYTES + all[at].length;
+        }
+        for (byte[] each : more) {
+            length += each.length;
+        }
+        ByteBuffer out = ByteBuffer.allocate(length);
+        head.accept(out);
+        out.putShort((short) all.length);
+        for (byte[] text : all) {
+            out.putInt(text.length).put(text);
+        }
+        for (byte[] each : more) {
+            out.put(each);
+        }
+        return out.array();
+    }
+
+    private static List<String> texts(ByteBuffer in) {
+        int count = in.getShort();
+        var texts = new ArrayList<String>(Math.clamp(count, 0, 16));
+        for (int n = 0; n < count; n++) {
+            int length = in.getInt();
+            int from = in.position();
+            // Refuses a length beyond the end before it takes memory.
+            in.position(from + length);
+            texts.add(new String(in.array(), from, length, StandardCharsets.UTF_8));
+        }
+        return texts;
+    }
+
+    private static <T> T read(byte[] bytes, Function<ByteBuffer, T> form) throws Malformed {
+        try {
+            return form.apply(ByteBuffer.wrap(bytes));
+        } catch (ApiException e) {
+            throw e;
+        } catch (RuntimeException e) {
+            throw new Malformed(e);
+        }
+    }
+
+    /** That of a request, by which it is dropped and its answer fetched. */
+    public static long number(byte[] bytes) throws Malformed {
+        return read(bytes, ByteBuffer::getLong);
+    }
+
+    public static byte[] answer(Answer answer) {
+        Answer.Known known = answer.known();
+        int flags =
+                (known.leader() ? KNOWN_LEADER : 0)
+                        | (known.filtered() ? FILTERED : 0)
+                        | (answer.content() == null ? 0 : IN_PIECES);
+        var texts = new ArrayList<String>();
+        if (answer.contentType() != null) {
+            texts.add(answer.contentType());
+            answer.headers().forEach(line -> texts.addAll(List.of(line.name(), line.value())));
+        }
+        return join(
+                ANSWER_HEAD,
+                out ->
+                        out.put(FINE)
+                                .put((byte) flags)
+                                .putShort((short) answer.status())
+                                .putLong(known.index())
+                                .putLong(known.lastContactMillis()),
+                texts,
+                answer.body());
+    }
+
+    /**
+     * @param pieces fetches the body that is not in the answer itself
+     * @throws ApiException the error, if it is one
+     */
+    public static Answer answer(byte[] bytes, Content pieces) throws Malformed {
+        return read(
+                bytes,
+                in -> {
+                    requireFine(in);
+                    byte flags = in.get();
+                    int status = in.getShort();
+                    long index = in.getLong();
+                    long lastContact = in.getLong();
+                    List<String> texts = texts(in);
+                    var headers = new ArrayList<Header>(texts.size() / 2);
+                    for (int at = 1; at < texts.size(); at += 2) {
+                        headers.add(new Header(texts.get(at), texts.get(at + 1)));
+                    }
+                    return new Answer(
+                            status,
+                            texts.isEmpty() ? null : texts.getFirst(),
+                            Bytes.rest(in),
+                            headers,
+                            (flags & IN_PIECES) == 0 ? null : pieces,
+                            new Answer.Known(
+                                    (flags & FILTERED) != 0,
+                                    index,
+                                    (flags & KNOWN_LEADER) != 0,
+                                    lastContact));
+                });
+    }
+
+    public static byte[] piece(PieceWriter.Piece piece) {
+        return Bytes.of(FINE, (byte) (piece.last() ? 1 : 0), piece.bytes());
+    }
+
+    public static PieceWriter.Piece piece(byte[] bytes) throws Malformed {
+        return read(
+                bytes,
+                in -> {
+                    requireFine(in);
+                    boolean last = in.get() != 0;
+                    return new PieceWriter.Piece(Bytes.rest(in), last);
+                });
+    }
+
+    public static byte[] status(RemoteServer.Status status) {
+        return Bytes.of(FINE, Json.write(status));
+    }
+
+    public static RemoteServer.Status status(byte[] bytes) throws Malformed {
+        return read(
+                bytes,
+                in -> {
+                    requireFine(in);
+                    return Json.read(
+                            bytes, in.position(), in.remaining(), RemoteServer.Status.class);
+                });
+    }
+
+    public static byte[] error(ApiException error) {
+        return Bytes.of(ERROR, error.kind().name(), error.text().getBytes(StandardCharsets.UTF_8));
+    }
+
+    private static void requireFine(ByteBuffer in) {
+        if (in.get() != FINE) {
+            ApiException.Kind kind = kind(Bytes.text(in));
+            throw new ApiException(kind, new String(Bytes.rest(in), StandardCharsets.UTF_8));
+        }
+    }
+
+    /** A newer server may send kinds that this version does not know. */
+    private static ApiException.Kind kind(String name) {
+        return Arrays.stream(ApiException.Kind.values())
+                .filter(kind -> kind.name().equals(name))
+                .findFirst()
+                .orElse(ApiException.Kind.INTERNAL);
+    }
+}

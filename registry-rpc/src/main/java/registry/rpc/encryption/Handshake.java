@@ -1,0 +1,258 @@
+package registry.rpc.encryption;
+
+import java.io.BufferedInputStream;
+import java.io.BufferedOutputStream;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.security.GeneralSecurityException;
+import java.security.MessageDigest;
+import java.security.SecureRandom;
+import java.util.Arrays;
+import java.util.List;
+import javax.crypto.Mac;
+import javax.crypto.SecretKey;
+import org.jspecify.annotations.Nullable;
+import registry.common.util.Bytes;
+
+/**
+ * The handshake in which two agents prove to each other that they have a gossip key.
+ *
+ * <ol>
+ *   <li>The client sends a nonce and the IDs of the keys that it offers.
+ *   <li>The server selects the first offered key that it has, and sends its own nonce and a MAC.
+ *   <li>The client verifies the MAC and sends its own.
+ * </ol>
+ *
+ * <p>Both MACs and the session keys cover the {@link Context}, both nonces and the offered key IDs.
+ * A handshake therefore cannot be replayed, relayed to the other port, or moved to another TLS
+ * session.
+ *
+ * <pre>
+ * client   "RGS1", nonce (32), number of keys (1), their IDs (8 each)
+ * server   1, index of the key (1), nonce (32), MAC (32)    or one byte with the reason for rejection
+ * client   MAC (32)
+ * </pre>
+ */
+public final class Handshake {
+    public static final byte[] MAGIC = "RGS1".getBytes(StandardCharsets.US_ASCII);
+
+    private static final int NONCE_BYTES = 32;
+    private static final int MAC_BYTES = 32;
+    private static final SecureRandom RANDOM = new SecureRandom();
+
+    /** The first byte of the answer. */
+    private enum Reply {
+        GONE,
+        ACCEPTED,
+        UNKNOWN_KEY,
+        NO_KEYS_HERE,
+        ONLY_SEALED,
+        PLAIN_IS_FINE
+    }
+
+    /**
+     * A connection after its handshake.
+     *
+     * @param key null for plain text
+     */
+    public record Session(InputStream in, OutputStream out, @Nullable GossipKey key) {}
+
+    /**
+     * The connection that a handshake is valid for.
+     *
+     * @param channelBinding the exported keying material of the surrounding TLS session (RFC 9266),
+     *     or an empty array without TLS
+     */
+    public record Context(Admission.Port port, byte[] channelBinding) {
+        public static final Context GOSSIP = new Context(Admission.Port.GOSSIP, Bytes.NONE);
+        public static final Context RPC = new Context(Admission.Port.RPC, Bytes.NONE);
+
+        private byte[] salt(byte[] clientNonce, byte[] serverNonce, long[] offeredKeys) {
+            return Bytes.of(
+                    clientNonce,
+                    serverNonce,
+                    port.name(),
+                    (byte) offeredKeys.length,
+                    bytes(offeredKeys),
+                    channelBinding);
+        }
+    }
+
+    /** Thrown when the two ends have no key in common. The connection is still usable. */
+    public static final class NoCommonKeyException extends RefusedException {
+        private static final long serialVersionUID = 1L;
+
+        NoCommonKeyException(String reason) {
+            super(reason);
+        }
+    }
+
+    private Handshake() {}
+
+    /**
+     * Runs the client's side of the handshake. Blocks.
+     *
+     * @param keys the keys to offer, in order of preference
+     * @throws RefusedException if the server has none of the keys or cannot prove that it has one
+     */
+    public static Session dial(
+            Context context, List<GossipKey> keys, InputStream rawIn, OutputStream rawOut)
+            throws IOException {
+        byte[] mine = nonce();
+        long[] ids = keys.stream().mapToLong(GossipKey::id).toArray();
+        greet(rawOut, ids, mine);
+        var in = new DataInputStream(rawIn);
+        Reply reply = reply(in);
+        if (reply != Reply.ACCEPTED) {
+            throw new NoCommonKeyException(
+                    reply == Reply.UNKNOWN_KEY
+                            ? "No installed keys could decrypt the message: \"registry keyring -install=KEY\" on both sides installs a common one"
+                            : "the agent there has no key, and this node has one (encrypt)");
+        }
+        int place = in.readUnsignedByte();
+        if (place >= keys.size()) {
+            throw new RefusedException("the agent there names no key of this one");
+        }
+        GossipKey key = keys.get(place);
+        byte[] theirs = bytes(in, NONCE_BYTES);
+        byte[] salt = context.salt(mine, theirs, ids);
+        if (!MessageDigest.isEqual(
+                bytes(in, MAC_BYTES), mac(key.derive("answer proof", salt), salt))) {
+            throw new RefusedException(
+                    "the peer did not prove that it has the gossip key; check that the address has the right port number");
+        }
+        rawOut.write(mac(key.derive("dial proof", salt), salt));
+        rawOut.flush();
+        return session(key, salt, rawIn, "answer", rawOut, "dial");
+    }
+
+    /** The client's side of a node that sends plain text: asks whether that is accepted. Blocks. */
+    public static void ask(InputStream rawIn, OutputStream rawOut) throws IOException {
+        greet(rawOut, new long[0], nonce());
+        switch (reply(new DataInputStream(rawIn))) {
+            case PLAIN_IS_FINE -> {}
+            case ONLY_SEALED ->
+                    throw new RefusedException(
+                            "the agent there encrypts, and this node has no key (encrypt)");
+            default -> throw new IOException("no answer of a member");
+        }
+    }
+
+    /**
+     * Runs the server's side of the handshake, after {@link #MAGIC} has been read. Blocks.
+     *
+     * @return the session, or null if the client only probes the port
+     * @throws RefusedException if the client does not prove that it has an installed key
+     */
+    public static @Nullable Session answer(
+            Context context, Keyring ring, InputStream rawIn, OutputStream rawOut)
+            throws IOException {
+        var in = new DataInputStream(rawIn);
+        byte[] theirs = bytes(in, NONCE_BYTES);
+        long[] ids = new long[in.readUnsignedByte()];
+        for (int n = 0; n < ids.length; n++) {
+            ids[n] = in.readLong();
+        }
+        if (ids.length == 0) {
+            send(
+                    rawOut,
+                    Admission.of(ring).admitsToGossip(false)
+                            ? Reply.PLAIN_IS_FINE
+                            : Reply.ONLY_SEALED);
+            return null;
+        }
+        if (!ring.isOn()) {
+            send(rawOut, Reply.NO_KEYS_HERE);
+            throw new NoCommonKeyException("it has a key (encrypt), and this node has none");
+        }
+        int place = 0;
+        while (place < ids.length - 1 && ring.find(ids[place]) == null) {
+            place++;
+        }
+        GossipKey key = ring.find(ids[place]);
+        if (key == null) {
+            send(rawOut, Reply.UNKNOWN_KEY);
+            throw new NoCommonKeyException(
+                    "its key %s is not in the keyring of this node"
+                            .formatted(GossipKey.name(ids[place])));
+        }
+        byte[] mine = nonce();
+        byte[] salt = context.salt(theirs, mine, ids);
+        rawOut.write(
+                Bytes.of(
+                        (byte) Reply.ACCEPTED.ordinal(),
+                        (byte) place,
+                        mine,
+                        mac(key.derive("answer proof", salt), salt)));
+        rawOut.flush();
+        byte[] proof = in.readNBytes(MAC_BYTES);
+        if (proof.length == 0) {
+            return null; // only a probe
+        }
+        if (!MessageDigest.isEqual(proof, mac(key.derive("dial proof", salt), salt))) {
+            throw new RefusedException(
+                    "it does not have the key %s that it names"
+                            .formatted(GossipKey.name(key.id())));
+        }
+        return session(key, salt, rawIn, "dial", rawOut, "answer");
+    }
+
+    private static Session session(
+            GossipKey key,
+            byte[] salt,
+            InputStream in,
+            String theirs,
+            OutputStream out,
+            String mine) {
+        return new Session(
+                new BufferedInputStream(new EncryptedInput(in, key.derive(theirs, salt))),
+                new BufferedOutputStream(
+                        new EncryptedOutput(out, key.derive(mine, salt)),
+                        EncryptedOutput.MAX_PLAIN),
+                key);
+    }
+
+    private static byte[] bytes(long[] keyIds) {
+        return Bytes.of(Arrays.stream(keyIds).boxed().toArray());
+    }
+
+    private static void greet(OutputStream out, long[] keyIds, byte[] nonce) throws IOException {
+        out.write(Bytes.of(MAGIC, nonce, (byte) keyIds.length, bytes(keyIds)));
+        out.flush();
+    }
+
+    private static void send(OutputStream out, Reply reply) throws IOException {
+        out.write(reply.ordinal());
+        out.flush();
+    }
+
+    private static Reply reply(DataInputStream in) throws IOException {
+        int reply = in.readUnsignedByte();
+        return reply < Reply.values().length ? Reply.values()[reply] : Reply.GONE;
+    }
+
+    private static byte[] nonce() {
+        byte[] nonce = new byte[NONCE_BYTES];
+        RANDOM.nextBytes(nonce);
+        return nonce;
+    }
+
+    private static byte[] bytes(DataInputStream in, int count) throws IOException {
+        byte[] bytes = new byte[count];
+        in.readFully(bytes);
+        return bytes;
+    }
+
+    private static byte[] mac(SecretKey key, byte[] text) {
+        try {
+            Mac mac = Mac.getInstance("HmacSHA256");
+            mac.init(key);
+            return mac.doFinal(text);
+        } catch (GeneralSecurityException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+}

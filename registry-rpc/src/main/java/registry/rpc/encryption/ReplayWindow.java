@@ -1,0 +1,27 @@
+package registry.rpc.encryption;
+
+/** Accepts each number of one sender once, and no old ones. */
+final class ReplayWindow {
+    private static final int WIDTH = 64;
+
+    private long highest = -1;
+    private long seen; // bit n: highest - n
+
+    synchronized boolean accepts(long number) {
+        if (number < 0) {
+            return false;
+        }
+        long ahead = number - highest;
+        if (ahead > 0) {
+            seen = ahead >= WIDTH ? 1 : seen << ahead | 1;
+            highest = number;
+            return true;
+        }
+        long bit = -ahead;
+        if (bit >= WIDTH || (seen >>> bit & 1) != 0) {
+            return false;
+        }
+        seen |= 1L << bit;
+        return true;
+    }
+}

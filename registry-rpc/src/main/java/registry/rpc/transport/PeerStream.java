@@ -1,0 +1,136 @@
+package registry.rpc.transport;
+
+import java.io.BufferedInputStream;
+import java.io.DataInputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.Socket;
+import java.util.Arrays;
+import javax.net.ssl.ExtendedSSLSession;
+import javax.net.ssl.SSLSocket;
+import org.jspecify.annotations.Nullable;
+import registry.common.util.Bytes;
+import registry.rpc.encryption.Admission;
+import registry.rpc.encryption.GossipKey;
+import registry.rpc.encryption.Handshake;
+import registry.rpc.encryption.Handshake.Session;
+import registry.rpc.encryption.Keyring;
+import registry.rpc.encryption.RefusedException;
+
+/**
+ * The two directions of a connection on the RPC port, after authentication. Closing the socket ends
+ * both.
+ *
+ * @param tls null on a connection without TLS
+ * @param key the gossip key that both ends proved, or null. The key also encrypts a connection
+ *     without TLS.
+ */
+record PeerStream(
+        Socket socket,
+        @Nullable SSLSocket tls,
+        @Nullable GossipKey key,
+        InputStream in,
+        OutputStream out) {
+    private static final int READ_BUFFER_BYTES = 16 << 10;
+    private static final int CHANNEL_BINDING_BYTES = 32;
+
+    /** One side of the key handshake. Returns null if the peer does not attempt the handshake. */
+    private interface KeyHandshake {
+        @Nullable Session run(Handshake.Context context, InputStream in, OutputStream out)
+                throws IOException;
+    }
+
+    /**
+     * Authenticates an incoming connection, whose first bytes show whether the peer uses TLS, a
+     * key, both or neither. {@link Admission} decides afterwards what the peer may do. Blocks.
+     */
+    static PeerStream accept(Socket socket, @Nullable TransportTls tls, Keyring keys)
+            throws IOException {
+        InputStream in = buffered(socket);
+        in.mark(1);
+        int first = in.read();
+        if (first < 0) {
+            throw new EOFException("the peer closed the connection before the handshake");
+        }
+        in.reset();
+        KeyHandshake handshake = (context, from, to) -> acceptKey(context, keys, from, to);
+        if (first != TransportTls.FIRST_BYTE) {
+            return withoutTls(socket, in, handshake);
+        }
+        if (tls == null || !tls.hasCertificate()) {
+            throw new RefusedException("the peer uses TLS, but this server has no cert_file");
+        }
+        return overTls(socket, tls.accept(socket, in.readNBytes(in.available())), handshake);
+    }
+
+    private static @Nullable Session acceptKey(
+            Handshake.Context context, Keyring keys, InputStream in, OutputStream out)
+            throws IOException {
+        in.mark(Handshake.MAGIC.length);
+        if (!Arrays.equals(in.readNBytes(Handshake.MAGIC.length), Handshake.MAGIC)) {
+            in.reset();
+            return null;
+        }
+        Session session = Handshake.answer(context, keys, in, out);
+        if (session == null) {
+            throw new EOFException("the peer only probed the port");
+        }
+        return session;
+    }
+
+    /** Authenticates an outgoing connection. Blocks. */
+    static PeerStream dial(Socket socket, @Nullable TransportTls tls, Keyring keys)
+            throws IOException {
+        boolean usesTls = tls != null && tls.isSpokenToOthers();
+        boolean offersKey = usesTls ? keys.isOn() : !keys.speaksPlain();
+        KeyHandshake handshake =
+                (context, in, out) ->
+                        offersKey ? Handshake.dial(context, keys.all(), in, out) : null;
+        return tls != null && usesTls
+                ? overTls(socket, tls.dial(socket), handshake)
+                : withoutTls(socket, buffered(socket), handshake);
+    }
+
+    private static PeerStream withoutTls(Socket socket, InputStream in, KeyHandshake handshake)
+            throws IOException {
+        OutputStream out = socket.getOutputStream();
+        Session session = handshake.run(Handshake.Context.RPC, in, out);
+        return session == null
+                ? new PeerStream(socket, null, null, in, out)
+                : new PeerStream(socket, null, session.key(), session.in(), session.out());
+    }
+
+    /** Runs the key handshake inside TLS, where it only authenticates. TLS does the encryption. */
+    private static PeerStream overTls(Socket socket, SSLSocket tls, KeyHandshake handshake)
+            throws IOException {
+        InputStream in = buffered(tls);
+        OutputStream out = tls.getOutputStream();
+        byte[] binding =
+                ((ExtendedSSLSession) tls.getSession())
+                        .exportKeyingMaterialData(
+                                "EXPORTER-Channel-Binding", Bytes.NONE, CHANNEL_BINDING_BYTES);
+        Session session;
+        try {
+            session = handshake.run(new Handshake.Context(Admission.Port.RPC, binding), in, out);
+        } catch (Handshake.NoCommonKeyException e) {
+            // A certificate may be sufficient, as between datacenters with different keys.
+            session = null;
+        }
+        return new PeerStream(socket, tls, session == null ? null : session.key(), in, out);
+    }
+
+    private static InputStream buffered(Socket socket) throws IOException {
+        return new BufferedInputStream(socket.getInputStream(), READ_BUFFER_BYTES);
+    }
+
+    PeerHandshake readHandshake() throws IOException {
+        return PeerHandshake.read(new DataInputStream(in));
+    }
+
+    void write(PeerHandshake handshake) throws IOException {
+        out.write(handshake.bytes());
+        out.flush();
+    }
+}

@@ -1,0 +1,223 @@
+package registry.rpc.transport;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.ProtocolException;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.util.Collection;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
+import javax.net.ssl.SSLSocket;
+import org.apache.commons.io.IOUtils;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.common.net.IpText;
+import registry.common.limit.ConnectionLimit;
+import registry.common.os.ListenException;
+import registry.rpc.encryption.Admission;
+import registry.rpc.encryption.Admission.Role;
+import registry.rpc.encryption.Keyring;
+import registry.rpc.encryption.RefusedException;
+
+/**
+ * Accepts connections on a port and dials others. Each begins with a {@link PeerHandshake}, which
+ * names the {@link Protocol}. An incoming connection is refused when it comes from another cluster,
+ * when its handshake takes more than twelve seconds, and when a peer's disk seems to be in use on
+ * two hosts.
+ */
+public final class Transport implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(Transport.class);
+
+    private static final int MAX_PER_CLIENT = 256;
+    private static final int BACKLOG = 512;
+    private static final long ACCEPT_PAUSE_NANOS = 20_000_000;
+
+    private final Connections connections;
+    private final Map<Byte, Protocol> protocols = new ConcurrentHashMap<>();
+    private final @Nullable TransportTls tls;
+    private final Keyring keys;
+    private final ConnectionLimit<Socket> incoming;
+    private @Nullable ServerSocket listener;
+    private @Nullable Thread acceptor;
+
+    /** Without keys. */
+    public Transport(Supplier<String> cluster, @Nullable TransportTls tls) {
+        this(cluster, tls, Keyring.off());
+    }
+
+    /**
+     * @param cluster ID of this node's cluster, empty while there is none; read for each handshake
+     * @param tls null for connections without TLS only
+     * @param keys for connections without TLS
+     */
+    public Transport(Supplier<String> cluster, @Nullable TransportTls tls, Keyring keys) {
+        this.connections = new Connections(cluster, keys);
+        this.incoming =
+                new ConnectionLimit<>(Connections.MAX, MAX_PER_CLIENT, connections::discard);
+        this.tls = tls;
+        this.keys = keys;
+    }
+
+    public void serve(Protocol protocol) {
+        protocols.put(protocol.id(), protocol);
+    }
+
+    /** Opens the port; 0 takes a free one. Returns the address bound. */
+    public InetSocketAddress listen(InetSocketAddress at) throws IOException {
+        var socket = new ServerSocket();
+        socket.setReuseAddress(true);
+        try {
+            socket.bind(at, BACKLOG);
+        } catch (IOException e) {
+            socket.close();
+            throw new ListenException("ports.server", "tcp", at.getHostString(), at.getPort(), e);
+        }
+        listener = socket;
+        acceptor =
+                Thread.ofPlatform()
+                        .daemon()
+                        .name("transport-accept")
+                        .start(() -> acceptLoop(socket));
+        return (InetSocketAddress) socket.getLocalSocketAddress();
+    }
+
+    private void acceptLoop(ServerSocket socket) {
+        while (!socket.isClosed()) {
+            try {
+                accept(socket.accept());
+            } catch (IOException e) {
+                // Also when the process is out of file descriptors, which must not end the loop.
+                LockSupport.parkNanos(ACCEPT_PAUSE_NANOS);
+            }
+        }
+    }
+
+    private void accept(Socket socket) throws IOException {
+        if (!incoming.take(socket.getInetAddress(), socket)) {
+            socket.close();
+            return;
+        }
+        connections.handshakeBegins(socket, PeerDialer.MAX_HANDSHAKE_NANOS);
+        Thread.ofVirtual().name("transport-handshake").start(() -> handshake(socket));
+    }
+
+    private void leave(Socket socket) {
+        incoming.leave(socket.getInetAddress(), socket);
+    }
+
+    private void handshake(Socket socket) {
+        boolean started = false;
+        try {
+            socket.setTcpNoDelay(true);
+            PeerStream stream = PeerStream.accept(socket, tls, keys);
+            Role role = admit(stream);
+            PeerHandshake theirs = stream.readHandshake();
+            Protocol protocol = protocols.get(theirs.protocol());
+            if (protocol == null || !connections.isForUs(theirs, protocol)) {
+                throw new ProtocolException("handshake of another cluster, or for another node");
+            }
+            if (role.compareTo(protocol.needs()) < 0) {
+                throw new RefusedException(
+                        role == Role.CLIENT
+                                ? "the peer has no certificate, so it is admitted only as a client agent of this datacenter"
+                                : "Raft requires a server certificate, but the peer has a client certificate");
+            }
+            if (protocol.isOfServers()) {
+                connections.refuseCopy(theirs.from(), socket);
+            }
+            stream.write(connections.handshake(protocol, theirs.from()));
+            connections.start(theirs, protocol, stream, role, () -> leave(socket));
+            started = true;
+        } catch (IOException | RuntimeException e) {
+            LOG.debug(
+                    "refused: address={} error=\"{}\"",
+                    socket.getRemoteSocketAddress(),
+                    e.toString());
+            if (e instanceof RefusedException) {
+                connections.warn("refused", e, socket);
+            }
+        } finally {
+            if (!started) {
+                leave(socket);
+                connections.discard(socket);
+            }
+        }
+    }
+
+    /**
+     * Returns the role of an incoming peer.
+     *
+     * @throws RefusedException if the peer is not admitted
+     */
+    private Role admit(PeerStream stream) throws IOException {
+        Admission admission = tls == null ? Admission.of(keys) : tls.admission(keys);
+        SSLSocket secured = stream.tls();
+        var credentials =
+                new Admission.Credentials(
+                        stream.key() != null,
+                        tls == null || secured == null
+                                ? Admission.Tls.NOT_USED
+                                : tls.classify(secured));
+        Role role = admission.decide(Admission.Port.RPC, credentials);
+        if (role == Role.NONE) {
+            throw new RefusedException(
+                    admission.verifyIncoming() && secured == null
+                            ? "the peer does not use TLS, but verify_incoming is set"
+                            : "the peer did not prove that it has the gossip key (encrypt)");
+        }
+        return role;
+    }
+
+    /**
+     * Keeps one connection to a peer from now on.
+     *
+     * @param to the peer's ID; empty for any peer at the address
+     * @param address where it is now; null while that is not known
+     * @param maxPauseMillis the longest pause between two attempts
+     */
+    public PeerDialer dial(
+            String to,
+            Protocol protocol,
+            Supplier<@Nullable InetSocketAddress> address,
+            long maxPauseMillis) {
+        return new PeerDialer(connections, tls, keys, to, protocol, address, maxPauseMillis);
+    }
+
+    /** Whether another server has a connection to this port, for a protocol of servers. */
+    public boolean isReachedBy(String peer) {
+        return connections.isReachedBy(peer);
+    }
+
+    /** Why the last connection with one of these addresses was refused; empty when none was. */
+    public Optional<String> refusal(Collection<String> addresses) {
+        return addresses.stream()
+                .map(address -> connections.refusal(IpText.socketAddress(address).getAddress()))
+                .filter(why -> !why.isEmpty())
+                .findFirst();
+    }
+
+    /** For tests: the open connections. */
+    Connections connections() {
+        return connections;
+    }
+
+    /** Closes the port and all connections; the port is free when this returns. */
+    @Override
+    public void close() {
+        IOUtils.closeQuietly(listener);
+        try {
+            if (acceptor != null) {
+                acceptor.join(TimeUnit.SECONDS.toMillis(1));
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        connections.close();
+    }
+}

@@ -1,0 +1,53 @@
+package registry.rpc;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class RpcCodecTest {
+    private static final ServerRequest READ =
+            new ServerRequest(
+                    "GET /v1/kv/",
+                    "a \"b\" \u00e9",
+                    Map.of("raw", List.of(""), "tag", List.of("x", "y")),
+                    Consistency.STALE,
+                    -7,
+                    Duration.ofMillis(90_500),
+                    "s3cret",
+                    true,
+                    "10.0.0.1",
+                    null);
+
+    @Test
+    void whatIsReadIsWhatWasWritten() throws RpcCodec.Malformed {
+        var read = new RpcCodec.Ask(true, 5, 6, null, READ);
+        assertThat(RpcCodec.Ask.of(read.bytes())).isEqualTo(read);
+        var id = new RequestId("client", 7, 3).asRetry();
+        var write = new RpcCodec.Ask(false, 5, 6, id, READ.with("value".getBytes(UTF_8)));
+        assertThat(RpcCodec.Ask.of(write.bytes())).usingRecursiveComparison().isEqualTo(write);
+    }
+
+    @Test
+    void anAnswerKeepsItsLines() throws RpcCodec.Malformed {
+        Answer answer = Answer.text(409, "no").with("X-A", "1");
+        var reply = answer.with(new Answer.Known(true, 9, true, 42));
+        assertThat(RpcCodec.answer(RpcCodec.answer(reply), out -> {}))
+                .usingRecursiveComparison()
+                .isEqualTo(reply);
+    }
+
+    @Test
+    void aFrameThatIsCutIsRefused() {
+        byte[] whole = new RpcCodec.Ask(false, 1, 2, null, READ).bytes();
+        for (int length = 0; length < whole.length; length++) {
+            byte[] cut = Arrays.copyOf(whole, length);
+            assertThatThrownBy(() -> RpcCodec.Ask.of(cut)).isInstanceOf(RpcCodec.Malformed.class);
+        }
+    }
+}

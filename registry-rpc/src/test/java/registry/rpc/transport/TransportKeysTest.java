@@ -1,0 +1,226 @@
+package registry.rpc.transport;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import java.io.BufferedOutputStream;
+import java.io.DataInputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.SocketException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import registry.common.util.Bytes;
+import registry.rpc.encryption.Admission.Role;
+import registry.rpc.encryption.Handshake;
+import registry.rpc.encryption.Keyring;
+
+/** Connections without TLS between agents that have a key. */
+class TransportKeysTest {
+    private static final String ONE = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
+    private static final String TWO = "i0P+gFTkLPg0h53eNYjydg==";
+    private static final Keyring NONE = Keyring.off();
+    private final List<Transport> opened = new ArrayList<>();
+
+    @AfterEach
+    void close() {
+        opened.reversed().forEach(Transport::close);
+    }
+
+    private static Keyring ring(String... keys) throws IOException {
+        return ring(true, true, keys);
+    }
+
+    private static Keyring ring(boolean incoming, boolean outgoing, String... keys)
+            throws IOException {
+        Keyring ring =
+                Keyring.of(
+                        new Keyring.Config(keys[0], incoming, outgoing, false, true, List.of()),
+                        null);
+        for (String key : keys) {
+            ring.install(key);
+        }
+        return ring;
+    }
+
+    private Transport transport(Keyring keys) {
+        var transport = new Transport(() -> "", null, keys);
+        opened.add(transport);
+        return transport;
+    }
+
+    private static Protocol echo() {
+        return new Protocol(
+                (byte) 7,
+                "s",
+                request -> request.reply(request.body()),
+                2 << 20,
+                8 << 20,
+                Thread.ofVirtual().factory(),
+                Role.SERVER);
+    }
+
+    private InetSocketAddress serve(Keyring keys) throws IOException {
+        Transport transport = transport(keys);
+        transport.serve(echo());
+        return transport.listen(new InetSocketAddress("127.0.0.1", 0));
+    }
+
+    private void works(Keyring dialler, Keyring server) throws Exception {
+        InetSocketAddress at = serve(server);
+        PeerDialer peer = transport(dialler).dial("", echo(), () -> at, 100);
+        await().until(() -> peer.connection() != null);
+        byte[] body = new byte[1_000_000];
+        assertThat(Objects.requireNonNull(peer.connection()).call((byte) 1, body, 10_000, 0))
+                .succeedsWithin(Duration.ofSeconds(10))
+                .isEqualTo(body);
+    }
+
+    private void isRefused(Keyring dialler, Keyring server, String why) throws Exception {
+        InetSocketAddress at = serve(server);
+        Transport transport = transport(dialler);
+        PeerDialer peer = transport.dial("", echo(), () -> at, 100);
+        await().untilAsserted(() ->
+                assertThat(transport.connections().refusal(at.getAddress())).contains(why));
+        assertThat(peer.connection()).isNull();
+    }
+
+    @Test
+    void agentsThatShareAKeyTalk() throws Exception {
+        works(ring(ONE), ring(ONE));
+        works(ring(TWO, ONE), ring(ONE));
+        works(ring(ONE), ring(TWO, ONE));
+    }
+
+    @Test
+    void othersAreRefusedAndToldWhy() throws Exception {
+        isRefused(ring(TWO), ring(ONE), "No installed keys could decrypt the message");
+        isRefused(NONE, ring(ONE), "if it has encrypt, set the same key");
+        isRefused(ring(ONE), NONE, "the agent there has no key");
+    }
+
+    /** The rounds by which a cluster that runs gets its first key. */
+    @Test
+    void aClusterGetsItsFirstKey() throws Exception {
+        Keyring first = ring(false, false, ONE);
+        Keyring second = ring(false, true, ONE);
+        works(NONE, first);
+        works(first, NONE);
+        works(first, second);
+        works(second, first);
+        works(second, ring(ONE));
+        works(ring(ONE), second);
+    }
+
+    @Test
+    void aRemovedKeyEndsItsConnections() throws Exception {
+        Keyring server = ring(TWO, ONE);
+        InetSocketAddress at = serve(server);
+        PeerDialer peer = transport(ring(ONE, TWO)).dial("", echo(), () -> at, 100);
+        await().until(() -> peer.connection() != null);
+        PeerConnection old = Objects.requireNonNull(peer.connection());
+        server.remove(ONE);
+        await().until(() -> !old.isOpen());
+        await().until(() -> peer.connection() != null);
+    }
+
+    @Test
+    void rejectsHandshakeThatFinishesAfterItsKeyWasRemoved() throws Exception {
+        Keyring server = ring(TWO, ONE);
+        InetSocketAddress at = serve(server);
+        assertThat(respondsAfterHandshake(at, Handshake.Context.RPC, () -> null)).isTrue();
+
+        Callable<Void> removeKey =
+                () -> {
+                    server.remove(ONE);
+                    return null;
+                };
+        assertThat(respondsAfterHandshake(at, Handshake.Context.RPC, removeKey)).isFalse();
+    }
+
+    @Test
+    void rejectsHandshakeMadeForTheGossipPort() throws Exception {
+        InetSocketAddress at = serve(ring(ONE));
+        assertThatThrownBy(() -> respondsAfterHandshake(at, Handshake.Context.GOSSIP, () -> null))
+                .hasMessageContaining("right port number");
+    }
+
+    /** Runs the key handshake, calling {@code beforeProof} before its last message is sent. */
+    private static boolean respondsAfterHandshake(
+            InetSocketAddress at, Handshake.Context context, Callable<Void> beforeProof)
+            throws Exception {
+        try (var socket = new Socket(at.getAddress(), at.getPort())) {
+            socket.setSoTimeout((int) SECONDS.toMillis(20));
+            var held =
+                    new BufferedOutputStream(socket.getOutputStream()) {
+                        private int flushes;
+
+                        @Override
+                        public void flush() throws IOException {
+                            if (++flushes != 2) {
+                                super.flush();
+                            }
+                        }
+                    };
+            Handshake.Session session =
+                    Handshake.dial(context, ring(ONE).all(), socket.getInputStream(), held);
+            beforeProof.call();
+            session.out().write(new PeerHandshake((byte) 7, "", "x", "").bytes());
+            session.out().flush();
+            try {
+                PeerHandshake.read(new DataInputStream(session.in()));
+                // The call is a request frame: length, kind, ID and type.
+                session.out().write(Bytes.of(10, (byte) 2, 1L, (byte) 1));
+                session.out().flush();
+                return session.in().read() >= 0;
+            } catch (EOFException | SocketException closed) {
+                return false;
+            }
+        }
+    }
+
+    @Test
+    void whoHasNoKeyReadsNothing() throws Exception {
+        InetSocketAddress at = serve(ring(ONE));
+        try (var stranger = new Socket(at.getAddress(), at.getPort())) {
+            stranger.setSoTimeout((int) SECONDS.toMillis(20));
+            var hello = new PeerHandshake((byte) 7, "", "x", "");
+            stranger.getOutputStream().write(hello.bytes());
+            stranger.getOutputStream().write("x".repeat(100).getBytes(UTF_8));
+            assertThat(read(stranger)).isZero();
+        }
+    }
+
+    /** As a port scan does, and an agent that has waited for too long. */
+    @Test
+    void whoSaysNothingIsNoStranger() throws Exception {
+        try (var listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            new Socket(listener.getInetAddress(), listener.getLocalPort()).close();
+            try (Socket silent = listener.accept()) {
+                assertThatThrownBy(() -> PeerStream.accept(silent, null, ring(ONE)))
+                        .isInstanceOf(EOFException.class);
+            }
+        }
+    }
+
+    private static int read(Socket socket) {
+        try (InputStream in = socket.getInputStream()) {
+            return in.readAllBytes().length;
+        } catch (IOException reset) {
+            return 0;
+        }
+    }
+}

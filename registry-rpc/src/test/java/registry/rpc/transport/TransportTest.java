@@ -1,0 +1,565 @@
+package registry.rpc.transport;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+import registry.api.ApiException;
+import registry.rpc.encryption.Admission.Role;
+
+@Execution(ExecutionMode.CONCURRENT)
+class TransportTest {
+    private static final byte ECHO = 7;
+    private static final int MAX_FRAME = 1 << 20;
+    private static final int MAX_REQUEST = 1_000_000;
+
+    private final ConcurrentLinkedQueue<PeerConnection.Request> held =
+            new ConcurrentLinkedQueue<>();
+    private final List<AutoCloseable> opened = new ArrayList<>();
+    private Transport server;
+    private InetSocketAddress address;
+
+    @BeforeEach
+    void listen() throws IOException {
+        server = hub("c1", service("server", this::answer));
+        address = server.listen(new InetSocketAddress("127.0.0.1", 0));
+    }
+
+    @AfterEach
+    void close() throws Exception {
+        for (AutoCloseable each : opened.reversed()) {
+            each.close();
+        }
+    }
+
+    /** Type 1 is echoed, type 2 is refused, type 3 is held. */
+    private void answer(PeerConnection.Request request) {
+        switch (request.type()) {
+            case 1 -> request.reply(request.body());
+            case 2 -> request.refuse("no");
+            default -> held.add(request);
+        }
+    }
+
+    @Test
+    void callsOfAllSizesAreAnswered() throws Exception {
+        PeerConnection peerConnection = link(dial("server"));
+        for (int size : new int[] {0, 1, 200, 70_000, MAX_FRAME - 10}) {
+            byte[] body = new byte[size];
+            new Random(size).nextBytes(body);
+            assertThat(peerConnection.call((byte) 1, body, 5000, 0).get(5, SECONDS))
+                    .isEqualTo(body);
+        }
+        assertThatThrownBy(
+                        () -> peerConnection.call((byte) 2, new byte[1], 5000, 0).get(5, SECONDS))
+                .hasCauseInstanceOf(PeerConnection.Refused.class)
+                .hasMessageContaining("no");
+        assertThatThrownBy(() ->
+                        peerConnection.call((byte) 1, new byte[MAX_FRAME], 5000, 0).get(5, SECONDS))
+                .hasCauseInstanceOf(PeerConnection.Refused.class);
+        assertThat(peerConnection.isOpen()).isTrue();
+    }
+
+    @Test
+    void manyCallersShareALink() throws Exception {
+        PeerConnection peerConnection = link(dial("server"));
+        try (var callers = Executors.newVirtualThreadPerTaskExecutor()) {
+            List<CompletableFuture<Void>> done = new ArrayList<>();
+            for (int i = 0; i < 64; i++) {
+                byte[] body = ("caller " + i).getBytes(UTF_8);
+                done.add(
+                        CompletableFuture.runAsync(
+                                () -> {
+                                    for (int n = 0; n < 100; n++) {
+                                        assertThat(
+                                                        peerConnection
+                                                                .call((byte) 1, body, 5000, 5000)
+                                                                .join())
+                                                .isEqualTo(body);
+                                    }
+                                },
+                                callers));
+            }
+            for (CompletableFuture<Void> each : done) {
+                each.get(20, SECONDS);
+            }
+        }
+    }
+
+    @Test
+    void aCallThatIsNotAnsweredEndsAtItsDeadline() {
+        PeerConnection peerConnection = link(dial("server"));
+        assertThatThrownBy(() -> peerConnection.call((byte) 3, new byte[1], 100, 0).get(5, SECONDS))
+                .isInstanceOf(ExecutionException.class)
+                .hasCauseInstanceOf(TimeoutException.class);
+    }
+
+    /** Raft has such deadlines. */
+    @Test
+    void aShortDeadlineIsNoticedSoon() {
+        PeerConnection peerConnection = link(dial("server"));
+        long began = System.nanoTime();
+        for (int i = 0; i < 20; i++) {
+            CompletableFuture<byte[]> call = peerConnection.call((byte) 3, new byte[1], 50, 0);
+            assertThatThrownBy(() -> call.get(5, SECONDS))
+                    .hasCauseInstanceOf(TimeoutException.class);
+        }
+        assertThat(Duration.ofNanos(System.nanoTime() - began)).isLessThan(Duration.ofSeconds(4));
+    }
+
+    @Test
+    void aLinkAtRestStaysWhileBothEndsLive() {
+        PeerConnection peerConnection = link(dial("server"));
+        await().during(6, SECONDS).atMost(8, SECONDS).until(peerConnection::isOpen);
+    }
+
+    @Test
+    void whatIsPendingFailsWhenTheOtherEndGoes() throws Exception {
+        PeerConnection peerConnection = link(dial("server"));
+        List<CompletableFuture<byte[]>> calls = new ArrayList<>();
+        for (int i = 0; i < 1000; i++) {
+            calls.add(peerConnection.call((byte) 3, new byte[10], 60_000, 0));
+        }
+        await().atMost(5, SECONDS).until(() -> held.size() == 1000);
+        server.close();
+        await().atMost(5, SECONDS)
+                .until(() -> calls.stream().allMatch(CompletableFuture::isCompletedExceptionally));
+    }
+
+    @Test
+    void aLinkThatEndedIsDialledAgain() throws Exception {
+        PeerDialer peer = dial("server");
+        PeerConnection first = link(peer);
+        server.close();
+        await().atMost(5, SECONDS).until(() -> peer.connection() == null);
+        server = hub("c1", service("server", this::answer));
+        server.listen(address);
+        PeerConnection second = link(peer);
+        assertThat(second).isNotSameAs(first);
+        assertThat(second.call((byte) 1, new byte[1], 5000, 0).get(5, SECONDS)).hasSize(1);
+    }
+
+    @Test
+    void anotherClusterAndSomebodyElseAreNotWelcome() throws Exception {
+        Transport stranger = hub("c2", service("x", request -> {}));
+        PeerDialer foreign =
+                stranger.dial("server", service("x", request -> {}), () -> address, 50);
+        opened.add(foreign);
+        PeerDialer mistaken = dial("another");
+        PeerDialer young =
+                hub("", service("y", request -> {}))
+                        .dial("", service("y", request -> {}), () -> address, 50);
+        opened.add(young);
+        link(dial("server"));
+        assertThat(young.connection()).as("a peer without a cluster").isNull();
+        assertThat(foreign.connection()).isNull();
+        assertThat(mistaken.connection()).isNull();
+    }
+
+    @Test
+    void anIncomingLinkOfAPeerEndsItsPredecessor() throws Exception {
+        AtomicInteger ended = new AtomicInteger();
+        Protocol one =
+                new Protocol(
+                        ECHO,
+                        "one",
+                        new PeerConnection.Handler() {
+                            @Override
+                            public void request(PeerConnection.Request request) {
+                                request.reply(new byte[0]);
+                            }
+
+                            @Override
+                            public void closed(PeerConnection peerConnection) {
+                                ended.incrementAndGet();
+                            }
+                        },
+                        MAX_FRAME,
+                        MAX_FRAME * 2,
+                        Thread.ofVirtual().factory(),
+                        Role.SERVER);
+        Transport transport = hub("c1", one);
+        InetSocketAddress at = transport.listen(new InetSocketAddress("127.0.0.1", 0));
+        Protocol client = service("client", request -> {});
+        Transport first = hub("c1", client);
+        PeerDialer before = first.dial("one", client, () -> at, 60_000);
+        PeerConnection old = link(before);
+        before.wake();
+        PeerDialer after = hub("c1", client).dial("one", client, () -> at, 60_000);
+        opened.add(after);
+        link(after);
+        await().atMost(5, SECONDS).until(() -> !old.isOpen());
+        assertThat(ended.get()).isGreaterThanOrEqualTo(1);
+        before.close();
+    }
+
+    @Test
+    void aPeerThatReadsNothingBlocksNobody() throws Exception {
+        try (ServerSocket frozen = new ServerSocket(0)) {
+            Protocol client = service("client", request -> {});
+            PeerDialer peer =
+                    hub("c1", client)
+                            .dial(
+                                    "frozen",
+                                    client,
+                                    () -> new InetSocketAddress("127.0.0.1", frozen.getLocalPort()),
+                                    50);
+            opened.add(peer);
+            Socket socket = frozen.accept();
+            PeerHandshake.read(new DataInputStream(socket.getInputStream()));
+            socket.getOutputStream()
+                    .write(new PeerHandshake(ECHO, "c1", "frozen", "client").bytes());
+            PeerConnection peerConnection = link(peer);
+            byte[] body = new byte[64 << 10];
+            List<CompletableFuture<byte[]>> calls = new ArrayList<>();
+            for (int i = 0; i < 512; i++) {
+                calls.add(peerConnection.call((byte) 1, body, 60_000, 0));
+            }
+            long refused =
+                    calls.stream().filter(CompletableFuture::isCompletedExceptionally).count();
+            assertThat(refused).isGreaterThan(300);
+            await().atMost(8, SECONDS).until(() -> !peerConnection.isOpen());
+            assertThat(calls).allMatch(CompletableFuture::isCompletedExceptionally);
+        }
+    }
+
+    @Test
+    void garbageIsShownTheDoor() throws Exception {
+        long seed = Long.getLong("registry.seed", 1);
+        System.out.println("seed " + seed);
+        Random random = new Random(seed);
+        PeerConnection good = link(dial("server"));
+        for (int i = 0; i < 50; i++) {
+            try (Socket socket = new Socket(address.getAddress(), address.getPort())) {
+                byte[] bytes = new byte[random.nextInt(1, 4000)];
+                random.nextBytes(bytes);
+                socket.getOutputStream().write(bytes);
+                socket.setSoTimeout(5000);
+                assertThat(readsEnd(socket)).isTrue();
+            }
+        }
+        try (Socket socket = new Socket(address.getAddress(), address.getPort())) {
+            socket.getOutputStream().write(new PeerHandshake(ECHO, "c1", "liar", "server").bytes());
+            PeerHandshake.read(new DataInputStream(socket.getInputStream()));
+            new DataOutputStream(socket.getOutputStream()).writeInt(Integer.MAX_VALUE);
+            socket.setSoTimeout(5000);
+            assertThat(readsEnd(socket)).isTrue();
+        }
+        assertThat(good.call((byte) 1, new byte[3], 5000, 0).get(5, SECONDS)).hasSize(3);
+        await().atMost(5, SECONDS).until(() -> server.connections().count() == 1);
+    }
+
+    /** Takes requests that are a little smaller than the largest frame. */
+    private final class Narrow implements PeerConnection.Handler {
+        @Override
+        public void request(PeerConnection.Request request) {
+            try {
+                answer(request);
+            } catch (ApiException e) {
+                request.refuse(e.text());
+            }
+        }
+
+        @Override
+        public int maxRequestBytes() {
+            return MAX_REQUEST;
+        }
+    }
+
+    private void listenNarrowly() throws IOException {
+        server = hub("c1", service("server", new Narrow()));
+        address = server.listen(new InetSocketAddress("127.0.0.1", 0));
+    }
+
+    @Test
+    void aRequestThatIsTooLongIsReadOverAndRefused() throws Exception {
+        listenNarrowly();
+        PeerConnection connection = link(dial("server"));
+        var tooLong = connection.call((byte) 1, new byte[MAX_REQUEST + 1], 5000, 0);
+        assertThatThrownBy(() -> tooLong.get(5, SECONDS)).hasMessageContaining("too large");
+        byte[] longest = new byte[MAX_REQUEST];
+        assertThat(connection.call((byte) 1, longest, 5000, 0).get(5, SECONDS)).isEqualTo(longest);
+        assertThat(connection.isOpen()).isTrue();
+    }
+
+    private Socket announce(String from, int length, int sent) throws IOException {
+        Socket socket = new Socket();
+        socket.bind(new InetSocketAddress(from, 0));
+        socket.connect(address);
+        String self = from + ":" + socket.getLocalPort();
+        socket.getOutputStream().write(new PeerHandshake(ECHO, "c1", self, "server").bytes());
+        PeerHandshake.read(new DataInputStream(socket.getInputStream()));
+        var frame = ByteBuffer.allocate(14 + sent).putInt(10 + length).put((byte) 2);
+        socket.getOutputStream().write(frame.array());
+        return socket;
+    }
+
+    /** Seen: 16 frames without their last byte ended a server. */
+    @Test
+    void whoHoldsMemoryWithUnfinishedRequestsIsCutOffForOthers() throws Exception {
+        listenNarrowly();
+        int enough = (int) (Runtime.getRuntime().maxMemory() / 8 / MAX_REQUEST) + 1;
+        List<Socket> strangers = new ArrayList<>();
+        try {
+            for (int n = 0; n < enough; n++) {
+                strangers.add(announce("127.0.0." + (2 + n / 200), MAX_REQUEST, MAX_REQUEST - 1));
+            }
+            PeerConnection good = link(dial("server"));
+            byte[] large = new byte[MAX_REQUEST];
+            assertThat(good.call((byte) 1, large, 9000, 0).get(9, SECONDS)).isEqualTo(large);
+            await().until(() -> server.connections().count() <= strangers.size());
+        } finally {
+            for (Socket stranger : strangers) {
+                stranger.close();
+            }
+        }
+    }
+
+    @Test
+    void aMessageThatDoesNotEndEndsItsConnection() throws Exception {
+        server = hub("c1", resting("server"));
+        address = server.listen(new InetSocketAddress("127.0.0.1", 0));
+        try (Socket slow = announce("127.0.0.1", 100, 99)) {
+            await().until(() -> server.connections().count() == 1);
+            long later = System.nanoTime() + SECONDS.toNanos(50);
+            server.connections().tick(later, later);
+            slow.getInputStream().skipNBytes(14); // a ping
+            later += SECONDS.toNanos(10);
+            server.connections().tick(later, later);
+            assertThat(server.connections().count()).isZero();
+            assertThat(readsEnd(slow)).isTrue();
+        }
+    }
+
+    /** Others get in, whatever one client holds. */
+    @Test
+    void aClientHasAPartOfTheConnections() throws Exception {
+        List<Socket> many = new ArrayList<>();
+        try {
+            for (int n = 0; n < 257; n++) {
+                many.add(new Socket(address.getAddress(), address.getPort()));
+            }
+            many.getLast().setSoTimeout(5000);
+            assertThat(readsEnd(many.getLast())).isTrue();
+            try (Socket other = announce("127.0.0.2", 1, 1)) {
+                assertThat(other.getInputStream().read()).isNotNegative();
+            }
+        } finally {
+            for (Socket socket : many) {
+                socket.close();
+            }
+        }
+    }
+
+    @Test
+    void whoSaysNothingIsDroppedAfterTwelveSeconds() throws Exception {
+        List<Socket> silent = new ArrayList<>();
+        for (int i = 0; i < 5; i++) {
+            silent.add(new Socket(address.getAddress(), address.getPort()));
+        }
+        link(dial("server")); // the others were accepted before
+        long later = System.nanoTime() + SECONDS.toNanos(13);
+        server.connections().tick(later, later);
+        for (Socket socket : silent) {
+            socket.setSoTimeout(6000);
+            assertThat(readsEnd(socket)).isTrue();
+            socket.close();
+        }
+    }
+
+    @Test
+    void whoWasAwayItselfAccusesNobody() throws Exception {
+        PeerConnection peerConnection = link(dial("server"));
+        await().until(() -> server.connections().count() == 1); // it may accept later
+        long now = System.nanoTime();
+        server.connections().tick(now, now + SECONDS.toNanos(60));
+        assertThat(server.connections().count()).isOne();
+        assertThat(peerConnection.call((byte) 1, new byte[3], 5000, 0).get(5, SECONDS)).hasSize(3);
+    }
+
+    @Test
+    void whoIsSilentWhileOthersAreAwakeIsLeft() throws Exception {
+        PeerConnection peerConnection = link(dial("server"));
+        await().until(() -> server.connections().count() == 1); // it may accept later
+        long now = System.nanoTime();
+        server.connections().tick(now + SECONDS.toNanos(60), now + SECONDS.toNanos(60) + 1);
+        await().atMost(5, SECONDS).until(() -> !peerConnection.isOpen());
+    }
+
+    /** Tests cost traffic on lines between datacenters. */
+    @Test
+    void aConnectionThatRestsMayBeSilentForLonger() {
+        Protocol resting = resting("client");
+        Transport client = hub("c1", resting);
+        PeerDialer dialer = client.dial("server", resting, () -> address, 50);
+        opened.add(dialer);
+        PeerConnection connection = link(dialer);
+        long later = System.nanoTime() + SECONDS.toNanos(30);
+        client.connections().tick(later, later + 1);
+        assertThat(connection.isOpen()).isTrue();
+
+        connection.call((byte) 3, new byte[1], 60_000, 0);
+        client.connections().tick(later, later + 1);
+        assertThat(connection.isOpen()).isFalse();
+    }
+
+    /**
+     * As long as its thread is in the kernel, accepting, a port stays taken whatever its socket
+     * says: one time of 300 the next server found it so, one of 12 on a busy machine.
+     */
+    @Test
+    void aPortThatWasClosedIsFreeAtOnce() throws Exception {
+        for (int i = 0; i < 10; i++) {
+            Set<Thread> ended = accepting();
+            server.close();
+            ended.removeAll(accepting());
+            assertThat(ended).as("who accepted no longer does").isNotEmpty();
+            server = hub("c1", service("server", this::answer));
+            assertThat(server.listen(address)).isEqualTo(address);
+            try (Socket socket = new Socket(address.getAddress(), address.getPort())) {
+                socket.getOutputStream()
+                        .write(new PeerHandshake(ECHO, "c1", "client", "server").bytes());
+                socket.setSoTimeout(5000);
+                assertThat(PeerHandshake.read(new DataInputStream(socket.getInputStream())).from())
+                        .isEqualTo("server");
+            }
+        }
+    }
+
+    private static Set<Thread> accepting() {
+        return Thread.getAllStackTraces().keySet().stream()
+                .filter(thread -> thread.getName().equals("transport-accept"))
+                .collect(Collectors.toSet());
+    }
+
+    private static boolean readsEnd(Socket socket) {
+        try {
+            return socket.getInputStream().read() < 0;
+        } catch (java.net.SocketTimeoutException stillOpen) {
+            return false;
+        } catch (IOException reset) {
+            return true;
+        }
+    }
+
+    private Transport hub(String cluster, Protocol... services) {
+        Transport transport = new Transport(() -> cluster, null);
+        Arrays.asList(services).forEach(transport::serve);
+        opened.add(transport);
+        return transport;
+    }
+
+    private PeerDialer dial(String to) {
+        Protocol client = service("client", request -> {});
+        PeerDialer peer = hub("c1", client).dial(to, client, () -> address, 50);
+        opened.add(peer);
+        return peer;
+    }
+
+    private static Protocol service(String self, PeerConnection.Handler handler) {
+        return new Protocol(
+                ECHO,
+                self,
+                handler,
+                MAX_FRAME,
+                2 * MAX_FRAME,
+                Thread.ofVirtual().factory(),
+                Role.SERVER);
+    }
+
+    private static Protocol resting(String self) {
+        return new Protocol(
+                ECHO,
+                self,
+                request -> {},
+                MAX_FRAME,
+                MAX_FRAME,
+                Thread.ofVirtual().factory(),
+                Role.CLIENT);
+    }
+
+    private static PeerConnection link(PeerDialer peer) {
+        return await().atMost(5, SECONDS)
+                .until(peer::connection, peerConnection -> peerConnection != null);
+    }
+
+    /** Whose disk was copied, and started on another host, would vote twice. */
+    @Test
+    void aPeersDoubleOnAnotherHostIsRefusedWhileThePeerIsHeard() throws Exception {
+        Protocol one =
+                new Protocol(
+                        (byte) 8,
+                        "server",
+                        this::answer,
+                        MAX_FRAME,
+                        MAX_FRAME * 4,
+                        Thread.ofPlatform().daemon().factory(),
+                        Role.SERVER);
+        server.serve(one);
+        try (Socket first = greet("127.0.0.1")) {
+            assertThat(isWelcome(first)).isTrue();
+        }
+        try (Socket again = greet("127.0.0.1")) {
+            assertThat(isWelcome(again)).isTrue();
+            try (Socket elsewhere = greet("127.0.0.2")) {
+                assertThat(isWelcome(elsewhere)).isFalse();
+            }
+        }
+        await().atMost(5, SECONDS)
+                .until(() -> {
+                    try (Socket moved = greet("127.0.0.2")) {
+                        return isWelcome(moved);
+                    }
+                });
+    }
+
+    private Socket greet(String from) throws IOException {
+        Socket socket = new Socket();
+        socket.bind(new InetSocketAddress(from, 0));
+        socket.connect(address, 1000);
+        socket.setSoTimeout(2000);
+        socket.getOutputStream().write(new PeerHandshake((byte) 8, "c1", "peer", "server").bytes());
+        return socket;
+    }
+
+    /** A hello comes back, and the connection stays. */
+    private static boolean isWelcome(Socket socket) throws IOException {
+        try {
+            DataInputStream in = new DataInputStream(socket.getInputStream());
+            PeerHandshake.read(in);
+            socket.setSoTimeout(200);
+            return in.read() >= 0;
+        } catch (java.net.SocketTimeoutException quiet) {
+            return true;
+        } catch (java.io.EOFException | java.net.SocketException closed) {
+            return false;
+        }
+    }
+}

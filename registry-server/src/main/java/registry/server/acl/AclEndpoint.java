@@ -1,0 +1,447 @@
+package registry.server.acl;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.function.BiFunction;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import registry.api.AclReplication;
+import registry.api.AclRole;
+import registry.api.AclToken;
+import registry.api.ApiException;
+import registry.api.json.Json;
+import registry.server.acl.policy.Access;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Refusals;
+import registry.server.acl.policy.Resource;
+import registry.server.acl.policy.Right;
+import registry.server.acl.policy.Rules;
+import registry.server.acl.policy.TokenResolver;
+import registry.api.compat.GoBody;
+import registry.server.config.AclConfig;
+import registry.rpc.CurrentWrite;
+import registry.server.dedup.DedupTable;
+import registry.server.raft.Consensus;
+import registry.rpc.Answer;
+import registry.server.rpc.Proposer;
+import registry.server.rpc.ReadPlan;
+import registry.rpc.ServerRequest;
+import registry.server.rpc.ServerRoute;
+import registry.server.state.Keys;
+import registry.server.state.State;
+import registry.server.state.TableDef;
+
+/**
+ * {@code /v1/acl}: tokens, policies and roles. Source: Consul 1.9.8
+ *
+ * @param dataDir of this server
+ * @param copier null in a datacenter with tokens of its own
+ */
+public record AclEndpoint(
+        Proposer proposer,
+        AclConfig config,
+        Tokens tokens,
+        Path dataDir,
+        Consensus consensus,
+        Supplier<@Nullable TokenCopier> copier) {
+    private static final Right READ = Right.read(Resource.ACL, "");
+    private static final Right WRITE = Right.write(Resource.ACL, "");
+
+    public static final List<ServerRoute<AclEndpoint>> ROUTES =
+            List.of(
+                    read("/v1/acl/token/self", null, AclEndpoint::self, "expanded"),
+                    read("/v1/acl/token/", READ, AclEndpoint::token, "expanded"),
+                    read("/v1/acl/policy/", READ, (_, request) -> policy(request.name(), "")),
+                    read("/v1/acl/policy/name/", READ, (_, request) -> policy("", request.name())),
+                    read("/v1/acl/role/", READ, (_, request) -> role(request.name(), "")),
+                    read("/v1/acl/role/name/", READ, (_, request) -> role("", request.name())),
+                    read(
+                            "/v1/acl/tokens",
+                            READ,
+                            (_, request) -> tokens(request),
+                            "policy",
+                            "role",
+                            "servicename",
+                            "authmethod"),
+                    read("/v1/acl/policies", READ, (_, _) -> policies()),
+                    read("/v1/acl/roles", READ, (_, request) -> roles(request), "policy"),
+                    change("PUT", "/v1/acl/token", AclTables.TOKENS, AclRequests::createToken),
+                    change("PUT", "/v1/acl/token/", AclTables.TOKENS, AclRequests::updateToken),
+                    change(
+                            "PUT",
+                            "/v1/acl/token/*/clone",
+                            AclTables.TOKENS,
+                            AclRequests::cloneToken),
+                    change("DELETE", "/v1/acl/token/", AclTables.TOKENS, AclRequests::deleteToken),
+                    change("PUT", "/v1/acl/policy", AclTables.POLICIES, AclRequests::putPolicy),
+                    change("PUT", "/v1/acl/policy/", AclTables.POLICIES, AclRequests::putPolicy),
+                    change(
+                            "DELETE",
+                            "/v1/acl/policy/",
+                            AclTables.POLICIES,
+                            AclRequests::deletePolicy),
+                    change("PUT", "/v1/acl/role", AclTables.ROLES, AclRequests::putRole),
+                    change("PUT", "/v1/acl/role/", AclTables.ROLES, AclRequests::putRole),
+                    change("DELETE", "/v1/acl/role/", AclTables.ROLES, AclRequests::deleteRole),
+                    answer("PUT", "/v1/acl/bootstrap", AclEndpoint::bootstrap),
+                    answer("GET", "/v1/acl/replication", AclEndpoint::replication),
+                    answer("PUT", "/v1/acl/replication", AclEndpoint::accept),
+                    answer("POST", "/v1/internal/acl/authorize", AclEndpoint::authorize),
+                    answer("GET", "/v1/acl/templated-policies", AclEndpoint::templates),
+                    answer("GET", "/v1/acl/auth-methods", AclEndpoint::none),
+                    answer("GET", "/v1/acl/binding-rules", AclEndpoint::none),
+                    answer("GET", "/v1/acl/", AclEndpoint::absent),
+                    answer("PUT", "/v1/acl/", AclEndpoint::absent),
+                    answer("POST", "/v1/acl/", AclEndpoint::absent),
+                    answer("DELETE", "/v1/acl/", AclEndpoint::absent),
+                    read(ServerRequest.ACL_SOURCE, WRITE, AclEndpoint::source),
+                    read(ServerRequest.ACL_GRANT, null, AclEndpoint::grant),
+                    read(ServerRequest.ACL_REFUSALS, READ, (_, _) -> refusals()));
+
+    private static final List<String> TOKEN_FILTERS =
+            List.of("policy", "role", "servicename", "authmethod");
+
+    private static final int MOST_RIGHTS = 64;
+
+    /** The API of Consul before 1.4, which left it in 1.11. */
+    private static final Set<String> LEGACY =
+            Set.of("create", "update", "destroy", "info", "clone", "list", "rules");
+
+    private void requireEnabled() {
+        if (!config.enabled()) {
+            throw new ApiException(ApiException.Kind.ACL_DISABLED, "ACL support disabled");
+        }
+    }
+
+    /**
+     * @param right null for what the caller's own token is
+     */
+    private static ServerRoute<AclEndpoint> read(
+            String path,
+            @Nullable Right right,
+            BiFunction<AclEndpoint, ServerRequest, ReadPlan> handler,
+            String... params) {
+        return ServerRoute.whole(
+                path,
+                (_, _, caller, _) -> {
+                    if (right != null) {
+                        caller.require(right);
+                    }
+                },
+                (endpoint, request) -> {
+                    endpoint.requireEnabled();
+                    return handler.apply(endpoint, request);
+                },
+                params);
+    }
+
+    /** What the leader alone answers. */
+    private static ServerRoute<AclEndpoint> answer(
+            String method, String path, ServerRoute.Write<AclEndpoint> handler) {
+        return ServerRoute.write(
+                method,
+                path,
+                (endpoint, state, caller, request) -> {
+                    endpoint.requireEnabled();
+                    if (!endpoint.consensus.isReadyLeader()) {
+                        // It may not know yet what its tokens allow.
+                        throw ApiException.noLeader();
+                    }
+                    return handler.answer(endpoint, state, caller, request);
+                });
+    }
+
+    /**
+     * A change, which the primary datacenter does if the object is not this one's own.
+     *
+     * @param reader one of {@link AclRequests}
+     */
+    private static ServerRoute<AclEndpoint> change(
+            String method,
+            String path,
+            TableDef<?> table,
+            BiFunction<State, ServerRequest, Supplier<AclOp>> reader) {
+        return answer(
+                method,
+                path,
+                (endpoint, state, caller, request) -> {
+                    Supplier<AclOp> change = reader.apply(state, request);
+                    caller.require(WRITE);
+                    TokenCopier primary = endpoint.copier.get();
+                    return primary == null || isOwn(state, table, request.name(), change)
+                            ? Answer.json(request, endpoint.propose(change.get()))
+                            : primary.passOn(request);
+                });
+    }
+
+    private static boolean isOwn(
+            State state, TableDef<?> table, String id, Supplier<AclOp> change) {
+        return id.isEmpty()
+                ? change.get() instanceof AclOp.CreateToken(AclToken token, _) && token.local()
+                : AclCopies.isOwn(state, table, Keys.fold(id));
+    }
+
+    /** The result is what was written, or {@code true} for a deletion. */
+    private JsonNode propose(AclOp op) {
+        return Json.tree(proposer.propose(op).toString().getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** The token, and its secret once more under the name that it had in early versions. */
+    Answer bootstrap(State state, Authorizer caller, ServerRequest request) {
+        TokenCopier now = copier.get();
+        if (now != null) {
+            throw ApiException.refused(
+                    "the first token is created in datacenter " + now.status().sourceDatacenter());
+        }
+        Path resetFile = dataDir.resolve("acl-bootstrap-reset");
+        AclOp.Bootstrap op = AclRequests.bootstrap(request, resetFile);
+        // This route needs no token, so a rejected request must not reach the Raft log. A retry of
+        // the successful bootstrap is let through, because the log has its result.
+        if (CurrentWrite.unloggedRetry().flatMap(id -> DedupTable.outcome(state, id)).isEmpty()) {
+            op.requireAllowed(state);
+        }
+        var token = (ObjectNode) propose(op);
+        if (op.reset() != 0) {
+            try {
+                Files.delete(resetFile);
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+        return Answer.json(request, token.put("ID", token.path("SecretID").asText()));
+    }
+
+    Answer replication(State state, Authorizer caller, ServerRequest request) {
+        TokenCopier now = copier.get();
+        return Answer.json(request, now == null ? AclReplication.NONE : now.status());
+    }
+
+    /** The primary datacenter is another cluster now, and that is right. */
+    Answer accept(State state, Authorizer caller, ServerRequest request) {
+        caller.require(WRITE);
+        TokenCopier now = copier.get();
+        if (now == null) {
+            throw ApiException.refused("this datacenter has its own tokens");
+        }
+        now.accept();
+        return Answer.json(request, true);
+    }
+
+    Answer templates(State state, Authorizer caller, ServerRequest request) {
+        return Answer.json(request, Templates.all());
+    }
+
+    Answer none(State state, Authorizer caller, ServerRequest request) {
+        return Answer.json(request, List.of());
+    }
+
+    Answer absent(State state, Authorizer caller, ServerRequest request) {
+        return LEGACY.contains(request.name().split("/", 2)[0])
+                ? Answer.text(410, "The API of before Consul 1.4 was removed in Consul 1.11")
+                : Answer.text(404, "There are no auth methods, and nothing else at this path");
+    }
+
+    /** A right that somebody asks for, and whether the token has it. */
+    private record Question(
+            String resource, String segment, String access, @Nullable Boolean allow) {
+        Question answered(Rules rules) {
+            Resource known = Resource.of(resource).orElse(null);
+            Access wanted = Access.of(access).orElse(null);
+            return new Question(
+                    resource,
+                    segment,
+                    access,
+                    known != null
+                            && wanted != null
+                            && wanted != Access.DENY
+                            && rules.allow(new Right(known, wanted, segment)));
+        }
+    }
+
+    private static void refuseTooMany(int questions) {
+        if (questions > MOST_RIGHTS) {
+            throw ApiException.badRequest(
+                    "Refusing to process more than %d authorizations at once"
+                            .formatted(MOST_RIGHTS));
+        }
+    }
+
+    Answer authorize(State state, Authorizer caller, ServerRequest request) {
+        List<Question> questions =
+                GoBody.readList(request.body(), Question.class, AclEndpoint::refuseTooMany);
+        return Answer.json(
+                request, questions.stream().map(each -> each.answered(caller.rules())).toList());
+    }
+
+    private static ReadPlan read(String scope, ReadPlan.ForCaller answer) {
+        return ReadPlan.of(scope, answer).uncached();
+    }
+
+    /**
+     * {@code /v1/acl/tokens}: those with the {@code policy}, {@code role} or {@code servicename};
+     * no token is of an {@code authmethod}. Secrets are for callers who may change tokens.
+     */
+    private static ReadPlan tokens(ServerRequest request) {
+        if (TOKEN_FILTERS.stream().filter(name -> !request.first(name).isEmpty()).count() > 1) {
+            throw ApiException.refused(
+                    "can only filter by one of policy, role, serviceName, or methodName at a time");
+        }
+        return read(
+                AclTables.TOKENS.name(),
+                (state, caller) ->
+                        AclTables.tokens(state).stream()
+                                .map(token -> AclObjects.shown(state, token))
+                                .filter(token -> isWanted(token, request))
+                                .map(token -> caller.allows(WRITE) ? token : hidden(token))
+                                .toList());
+    }
+
+    private static boolean isWanted(ObjectNode token, ServerRequest request) {
+        return request.first("authmethod").isEmpty()
+                && has(token, "Policies", "ID", request.first("policy"))
+                && has(token, "Roles", "ID", request.first("role"))
+                && has(token, "ServiceIdentities", "ServiceName", request.first("servicename"));
+    }
+
+    private static ObjectNode hidden(ObjectNode token) {
+        return token.put("SecretID", "<hidden>");
+    }
+
+    /**
+     * Whether one element of the list {@code member} has the wanted text; true for an empty one.
+     */
+    private static boolean has(JsonNode object, String member, String field, String wanted) {
+        return wanted.isEmpty() || object.path(member).findValuesAsText(field).contains(wanted);
+    }
+
+    /** The answer to a read of one object. Source: Consul 1.9.8 */
+    private static Object found(@Nullable Object object) {
+        return object == null ? Answer.text(403, "ACL not found") : object;
+    }
+
+    /** {@code /v1/acl/token/ACCESSOR}. */
+    private ReadPlan token(ServerRequest request) {
+        Keys.requireUuid(request.name(), "failed acl token lookup");
+        String accessorId = Keys.fold(request.name());
+        return read(
+                AclTables.TOKENS.name(),
+                (state, caller) ->
+                        found(
+                                shown(
+                                        request,
+                                        state,
+                                        AclTables.token(state, accessorId),
+                                        caller.allows(WRITE))));
+    }
+
+    /** {@code /v1/acl/token/self}. */
+    private ReadPlan self(ServerRequest request) {
+        return read(
+                AclTables.TOKENS.name(),
+                (state, _) ->
+                        found(
+                                shown(
+                                        request,
+                                        state,
+                                        AclTables.bySecret(state, request.token()),
+                                        true)));
+    }
+
+    private @Nullable ObjectNode shown(
+            ServerRequest request, State state, @Nullable AclToken token, boolean withSecret) {
+        if (token == null) {
+            return null;
+        }
+        ObjectNode shown = AclObjects.shown(state, token);
+        if (!withSecret) {
+            hidden(shown);
+        }
+        if (request.has("expanded")) {
+            shown.set("ExpandedPolicies", Json.mapper().valueToTree(tokens.policies(state, token)));
+            shown.put("AgentACLDefaultPolicy", config.defaultPolicy().toString());
+        }
+        return shown;
+    }
+
+    /** What this server has refused, or would have. */
+    private static ReadPlan refusals() {
+        return read(TokenResolver.SCOPE, (state, _) -> Refusals.all());
+    }
+
+    /** What the token of the request is given, for agents: a {@link registry.server.acl.policy.Grant}. */
+    private ReadPlan grant(ServerRequest request) {
+        return read(TokenResolver.SCOPE, (state, _) -> tokens.grant(state, request.token()));
+    }
+
+    private ReadPlan source(ServerRequest request) {
+        long known = knownIndex(request.first("known"));
+        String clusterId = consensus.stats().getOrDefault("cluster_id", "");
+        return read(TokenResolver.SCOPE, (state, _) -> AclSource.of(state, clusterId, known));
+    }
+
+    private static long knownIndex(String text) {
+        try {
+            return Long.parseLong(text);
+        } catch (NumberFormatException e) {
+            throw ApiException.badRequest("Invalid known index \"%s\": expected a number", text);
+        }
+    }
+
+    /** {@code /v1/acl/policies}: without their rules. */
+    private static ReadPlan policies() {
+        return read(
+                AclTables.POLICIES.name(),
+                (state, _) ->
+                        state.table(AclTables.POLICIES).rows().values().stream()
+                                .map(policy -> {
+                                    ObjectNode listed = AclObjects.shown(state, policy);
+                                    listed.remove("Rules");
+                                    listed.putIfAbsent("Datacenters", listed.nullNode());
+                                    return listed;
+                                })
+                                .toList());
+    }
+
+    /** A policy by its ID, or by its name if that is empty. */
+    private static ReadPlan policy(String id, String name) {
+        return read(
+                AclTables.POLICIES.name(),
+                (state, _) -> found(AclObjects.POLICY.find(state, id, name)));
+    }
+
+    /** {@code /v1/acl/roles}: those with the {@code policy}. */
+    private static ReadPlan roles(ServerRequest request) {
+        return read(
+                AclTables.ROLES.name(),
+                (state, _) ->
+                        state.table(AclTables.ROLES).rows().values().stream()
+                                .map(role -> AclObjects.shown(state, role))
+                                .filter(role ->
+                                        has(role, "Policies", "ID", request.first("policy")))
+                                .toList());
+    }
+
+    /**
+     * A role by its ID, or by its name if that is empty.
+     *
+     * @throws ApiException NOT_FOUND, without a text, when it is unknown
+     */
+    private static ReadPlan role(String id, String name) {
+        return read(
+                AclTables.ROLES.name(),
+                (state, _) -> {
+                    AclRole role = AclObjects.ROLE.find(state, id, name);
+                    if (role == null) {
+                        throw ApiException.notFound("");
+                    }
+                    return AclObjects.shown(state, role);
+                });
+    }
+}

@@ -1,0 +1,271 @@
+package registry.server.acl;
+
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import registry.api.AclGrants;
+import registry.api.AclObject;
+import registry.api.AclPolicy;
+import registry.api.AclRole;
+import registry.api.AclToken;
+import registry.api.ApiException;
+import registry.api.json.Json;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Rules;
+import registry.server.state.Op;
+import registry.server.state.StateView;
+import registry.server.state.TableDef;
+import registry.server.state.Tx;
+import registry.server.acl.AclObjects.Kind;
+
+/** What changes tokens, policies and roles. Objects in results are JSON. */
+public sealed interface AclOp extends Op {
+    /**
+     * Adds the objects that always exist, and the configured management token.
+     *
+     * @param created the time of day, for the new tokens
+     * @param management its secret is the configured one; null for none
+     */
+    record Begin(String created, @Nullable AclToken management) implements AclOp {
+        @Override
+        public Boolean apply(Tx tx) {
+            if (tx.get(AclTables.POLICIES, AclTables.MANAGEMENT) == null) {
+                AclTables.put(
+                        tx,
+                        AclTables.POLICIES,
+                        AclPolicy.of(
+                                AclTables.MANAGEMENT,
+                                "global-management",
+                                "Builtin Policy that grants unlimited access",
+                                AclTables.text(Rules.EVERYTHING)));
+            }
+            if (tx.get(AclTables.TOKENS, Authorizer.ANONYMOUS) == null) {
+                AclTables.put(tx, AclTables.newAnonymous(created), 0);
+            }
+            if (management != null && !AclTables.isSecretInUse(tx, management.secretId())) {
+                AclTables.put(tx, management, 0);
+                AclTables.markBootstrapped(tx);
+            }
+            return true;
+        }
+    }
+
+    /**
+     * Creates the first management token; the result is the token.
+     *
+     * @param reset the index of the last bootstrap, when there may be another one; else 0
+     */
+    record Bootstrap(AclToken token, long reset) implements AclOp {
+        /** Throws an {@link ApiException} if the state does not allow this bootstrap. */
+        void requireAllowed(StateView state) {
+            long last = state.index(AclTables.BOOTSTRAP);
+            if (reset != 0 && reset != last) {
+                throw ApiException.refused(
+                        "Invalid bootstrap reset index (specified %d, reset index: %d)",
+                        reset, last);
+            }
+            if (last != 0 && reset == 0) {
+                throw new ApiException(
+                        ApiException.Kind.FORBIDDEN,
+                        "Permission denied: ACL bootstrap no longer allowed (reset index: %d)"
+                                .formatted(last));
+            }
+        }
+
+        @Override
+        public String apply(Tx tx) {
+            requireAllowed(tx);
+            // A new leader may not have done that yet.
+            new Begin(token.createTime(), null).apply(tx);
+            String created = new CreateToken(token, 0).apply(tx);
+            tx.bumpIndex(AclTables.BOOTSTRAP);
+            return created;
+        }
+    }
+
+    /**
+     * Adds a token; the result is the token.
+     *
+     * @param lifetimeMillis 0 when it does not expire
+     */
+    record CreateToken(AclToken token, long lifetimeMillis) implements AclOp {
+        @Override
+        public String apply(Tx tx) {
+            if (tx.get(AclTables.TOKENS, AclTables.key(token)) != null) {
+                throw ApiException.refused("Invalid Token: AccessorID is already in use");
+            }
+            if (AclTables.isSecretInUse(tx, token.secretId())) {
+                throw ApiException.refused("Invalid Token: SecretID is already in use");
+            }
+            return shown(tx, AclTables.put(tx, AclObjects.linked(tx, token), deadline(tx)));
+        }
+
+        private long deadline(Tx tx) {
+            return lifetimeMillis == 0 ? 0 : tx.time() + lifetimeMillis;
+        }
+    }
+
+    /** Changes what a token is given; the result is the token. */
+    record UpdateToken(AclToken token) implements AclOp {
+        @Override
+        public String apply(Tx tx) {
+            StoredToken before = tx.get(AclTables.TOKENS, AclTables.key(token));
+            if (before == null || before.isExpired(tx.time())) {
+                throw ApiException.refused("Cannot find token \"" + token.accessorId() + '"');
+            }
+            AclToken old = before.token();
+            if (!token.secretId().isEmpty() && !token.secretId().equals(old.secretId())) {
+                throw ApiException.refused("Changing a tokens SecretID is not permitted");
+            }
+            if (token.local() != old.local()) {
+                throw ApiException.refused("cannot toggle local mode of " + old.accessorId());
+            }
+            if (!token.expirationTime().isEmpty()
+                    && !token.expirationTime().equals(old.expirationTime())) {
+                throw ApiException.refused("Cannot change expiration time of " + old.accessorId());
+            }
+            AclToken changed =
+                    token.with(
+                            token.accessorId(),
+                            old.secretId(),
+                            old.expirationTime(),
+                            old.createTime());
+            return shown(tx, AclTables.put(tx, AclObjects.linked(tx, changed), before.deadline()));
+        }
+    }
+
+    /** Removes tokens; unknown ones have gone already. */
+    record DeleteTokens(List<String> accessorIds) implements AclOp {
+        @Override
+        public Boolean apply(Tx tx) {
+            accessorIds.forEach(id -> delete(tx, AclTables.TOKENS, id));
+            return true;
+        }
+    }
+
+    /** Binds a node to the token of its agent, unless it is bound already. */
+    record BindNode(NodeToken token) implements AclOp {
+        @Override
+        public Boolean apply(Tx tx) {
+            if (AclTables.boundTo(tx, token.node()) == null) {
+                tx.put(AclTables.NODES, token);
+            }
+            return true;
+        }
+    }
+
+    /** Adds a policy, or puts it in the place of the one with its ID; the result is the policy. */
+    record PutPolicy(AclPolicy policy, boolean create) implements AclOp {
+        @Override
+        public String apply(Tx tx) {
+            AclPolicy before = tx.get(AclTables.POLICIES, policy.id());
+            boolean management = policy.id().equals(AclTables.MANAGEMENT);
+            if (management && before != null && !policy.rules().equals(before.rules())) {
+                throw ApiException.refused(
+                        "Changing the Rules for the builtin global-management policy is not permitted");
+            }
+            if (management && !policy.datacenters().isEmpty()) {
+                throw ApiException.refused(
+                        "Changing the Datacenters of the builtin global-management policy is not permitted");
+            }
+            return put(tx, AclObjects.POLICY, policy, create);
+        }
+    }
+
+    /** Removes a policy, also from tokens and roles. */
+    record DeletePolicy(String id) implements AclOp {
+        @Override
+        public Boolean apply(Tx tx) {
+            return delete(tx, AclTables.POLICIES, id, AclTables.TOKENS, AclTables.ROLES);
+        }
+    }
+
+    /** Adds a role, or puts it in the place of the one with its ID; the result is the role. */
+    record PutRole(AclRole role, boolean create) implements AclOp {
+        @Override
+        public String apply(Tx tx) {
+            AclGrants linked = AclObjects.linked(tx, role.grants());
+            return put(tx, AclObjects.ROLE, role.with(role.id(), linked), create);
+        }
+    }
+
+    /** Removes a role, also from tokens. */
+    record DeleteRole(String id) implements AclOp {
+        @Override
+        public Boolean apply(Tx tx) {
+            return delete(tx, AclTables.ROLES, id, AclTables.TOKENS);
+        }
+    }
+
+    /**
+     * Copies objects of the primary datacenter, with all their links, and removes copies.
+     *
+     * @param cluster as {@link AclSource#cluster}
+     * @param gone keys of {@link AclCopies#COPIES}; what belongs to this datacenter stays
+     */
+    record Copy(
+            String cluster,
+            List<AclPolicy> policies,
+            List<AclRole> roles,
+            List<CreateToken> tokens,
+            List<String> gone)
+            implements AclOp {
+        @Override
+        public Boolean apply(Tx tx) {
+            gone.forEach(key -> AclCopies.remove(tx, key));
+            for (AclPolicy each : policies) {
+                AclTables.put(tx, AclTables.POLICIES, each);
+                AclCopies.note(tx, AclTables.POLICIES, each.id(), each.hash(), cluster);
+            }
+            for (AclRole each : roles) {
+                AclTables.put(tx, AclTables.ROLES, each);
+                AclCopies.note(tx, AclTables.ROLES, each.id(), each.hash(), cluster);
+            }
+            for (CreateToken each : tokens) {
+                AclToken token = each.token();
+                AclTables.put(tx, token, each.deadline(tx));
+                AclCopies.note(tx, AclTables.TOKENS, AclTables.key(token), token.hash(), cluster);
+            }
+            AclTables.moved(tx, AclTables.TOKENS, AclTables.POLICIES, AclTables.ROLES);
+            return true;
+        }
+    }
+
+    private static <R extends AclObject<R>> String put(
+            Tx tx, Kind<R> kind, R object, boolean create) {
+        String id = kind.table().key().apply(object);
+        String name = kind.name().apply(object);
+        R before = tx.get(kind.table(), id);
+        if (!create && before == null) {
+            throw ApiException.refused("cannot find %s %s", kind.word(), id);
+        }
+        R named = kind.find(tx, "", name);
+        if (named != null && !kind.table().key().apply(named).equals(id)) {
+            throw ApiException.refused(
+                    "Invalid %1$s: A %1$s with Name \"%2$s\" already exists", kind.title(), name);
+        }
+        R stored = AclTables.put(tx, kind.table(), object);
+        if (before != null && !kind.name().apply(before).equals(name)) {
+            // Names are part of what tokens and roles show.
+            AclTables.moved(tx, AclTables.TOKENS, AclTables.ROLES);
+        }
+        return shown(tx, stored);
+    }
+
+    /**
+     * @param linked tables whose rows may have had links to it
+     */
+    private static boolean delete(Tx tx, TableDef<?> def, String id, TableDef<?>... linked) {
+        if (tx.get(def, id) != null) {
+            tx.delete(def, id);
+            AclTables.moved(tx, def);
+            AclTables.moved(tx, linked);
+        }
+        return true;
+    }
+
+    private static String shown(Tx tx, Object object) {
+        byte[] json = Json.write(AclObjects.shown(tx, object));
+        return new String(json, StandardCharsets.UTF_8);
+    }
+}

@@ -1,0 +1,208 @@
+package registry.server.acl;
+
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import registry.api.AclGrants;
+import registry.api.AclObject;
+import registry.api.AclPolicy;
+import registry.api.AclRole;
+import registry.api.AclToken;
+import registry.server.acl.policy.Access;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Rule;
+import registry.server.acl.policy.Rules;
+import registry.server.acl.policy.TokenResolver;
+import registry.server.state.Keys;
+import registry.server.state.StateView;
+import registry.server.state.TableDef;
+import registry.server.state.Tx;
+
+/** The tables of tokens, policies and roles. Each has the scope of its name. */
+public final class AclTables {
+    /** The policy that grants everything. */
+    public static final String MANAGEMENT = "00000000-0000-0000-0000-000000000001";
+
+    /** The policy that lets everything be read. Its rules can't be changed. */
+    public static final AclPolicy READ_ONLY =
+            AclPolicy.of(
+                    "00000000-0000-0000-0000-000000000002",
+                    "builtin/global-read-only",
+                    "Builtin Policy that grants unlimited read-only access to all components",
+                    text(Rules.everywhere(Access.READ)));
+
+    /** Its index is that of the last bootstrap; without one there is none yet. */
+    static final String BOOTSTRAP = "acl-bootstrap";
+
+    private static final TableDef.Grouping<StoredToken> BY_SECRET =
+            new TableDef.Grouping<>(row -> Tokens.digest(row.token().secretId()));
+
+    public static final TableDef<StoredToken> TOKENS =
+            TableDef.of(
+                            "acl-tokens",
+                            StoredToken.class,
+                            row -> key(row.token()),
+                            List.of(BY_SECRET))
+                    .carriedBy(
+                            (row, here, into) ->
+                                    new StoredToken(
+                                            changed(row.token(), into),
+                                            row.deadline() == 0
+                                                    ? 0
+                                                    : row.deadline() + into.timeShift()),
+                            "acl-tokens",
+                            TokenResolver.SCOPE);
+
+    public static final TableDef<AclPolicy> POLICIES =
+            TableDef.of(
+                            "acl-policies",
+                            AclPolicy.class,
+                            AclPolicy::id,
+                            List.of(new TableDef.Grouping<>(AclPolicy::name)))
+                    .carriedBy((row, here, into) -> changed(row, into), "acl-policies");
+
+    public static final TableDef<AclRole> ROLES =
+            TableDef.of(
+                            "acl-roles",
+                            AclRole.class,
+                            AclRole::id,
+                            List.of(new TableDef.Grouping<>(AclRole::name)))
+                    .carriedBy((row, here, into) -> changed(row, into), "acl-roles");
+
+    /** The tokens of agents by the node that is bound to them. */
+    public static final TableDef<NodeToken> NODES =
+            TableDef.of("acl-nodes", NodeToken.class, row -> Keys.fold(row.node()), List.of());
+
+    private AclTables() {}
+
+    /**
+     * Returns a token's key in {@link #TOKENS}. AccessorIDs are case-insensitive, secrets are not.
+     */
+    public static String key(AclToken token) {
+        return Keys.fold(token.accessorId());
+    }
+
+    private static <R extends AclObject<R>> R changed(R row, TableDef.RestoreOffset into) {
+        return row.stamped(row.hash(), row.createIndex(), into.index());
+    }
+
+    static String text(List<Rule> rules) {
+        return rules.stream().map(Rule::toString).collect(Collectors.joining("\n"));
+    }
+
+    /** The token of a secret that has not expired, or null. */
+    static @Nullable AclToken bySecret(StateView state, String secret) {
+        return state.table(TOKENS).group(BY_SECRET, Tokens.digest(secret)).values().stream()
+                .filter(row -> !row.isExpired(state.time()))
+                .map(StoredToken::token)
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** The digest of the token that a node is bound to; null while it is bound to none. */
+    public static @Nullable String boundTo(StateView state, String node) {
+        NodeToken bound = state.get(NODES, Keys.fold(node));
+        return bound == null ? null : bound.digest();
+    }
+
+    /** The token of requests without one. */
+    static AclToken anonymous(StateView state) {
+        StoredToken row = state.get(TOKENS, Authorizer.ANONYMOUS);
+        return row == null ? newAnonymous("") : row.token();
+    }
+
+    static AclToken newAnonymous(String created) {
+        return newToken(
+                Authorizer.ANONYMOUS, "anonymous", "Anonymous Token", AclGrants.NONE, created);
+    }
+
+    static AclToken newToken(
+            String accessorId,
+            String secretId,
+            String description,
+            AclGrants grants,
+            String created) {
+        return new AclToken(
+                accessorId, secretId, description, List.of(), grants, false, "", created, "", 0, 0);
+    }
+
+    /** The token of an AccessorID that has not expired. */
+    static @Nullable AclToken token(StateView state, String accessorId) {
+        StoredToken row = state.get(TOKENS, accessorId);
+        return row == null || row.isExpired(state.time()) ? null : row.token();
+    }
+
+    public static List<AclToken> tokens(StateView state) {
+        return state.table(TOKENS).rows().values().stream()
+                .filter(row -> !row.isExpired(state.time()))
+                .map(StoredToken::token)
+                .toList();
+    }
+
+    /** AccessorIDs of the tokens that expire at or before {@code time}. */
+    public static List<String> due(StateView state, long time) {
+        return state.table(TOKENS).rows().values().stream()
+                .filter(row -> row.isExpired(time))
+                .map(row -> key(row.token()))
+                .toList();
+    }
+
+    public static OptionalLong nextDeadline(StateView state) {
+        return state.table(TOKENS).rows().values().stream()
+                .mapToLong(StoredToken::deadline)
+                .filter(deadline -> deadline > 0)
+                .min();
+    }
+
+    /** Whether {@link AclOp.Begin} would change anything. */
+    public static boolean hasBegun(StateView state, String managementSecret) {
+        return state.get(POLICIES, MANAGEMENT) != null
+                && state.get(TOKENS, Authorizer.ANONYMOUS) != null
+                && (managementSecret.isEmpty() || bySecret(state, managementSecret) != null);
+    }
+
+    static boolean isSecretInUse(StateView state, String secret) {
+        return !state.table(TOKENS).group(BY_SECRET, Tokens.digest(secret)).isEmpty();
+    }
+
+    public static <R extends AclObject<R>> R put(Tx tx, TableDef<R> def, R object) {
+        R stored = AclObjects.stamped(tx, object, tx.get(def, def.key().apply(object)));
+        tx.put(def, stored);
+        moved(tx, def);
+        return stored;
+    }
+
+    /**
+     * Puts a token in the place of the one with its AccessorID.
+     *
+     * @param deadline as it is stored
+     */
+    public static AclToken put(Tx tx, AclToken token, long deadline) {
+        StoredToken before = tx.get(TOKENS, key(token));
+        AclToken stored = AclObjects.stamped(tx, token, before == null ? null : before.token());
+        tx.put(TOKENS, new StoredToken(stored, deadline));
+        moved(tx, TOKENS);
+        return stored;
+    }
+
+    /** What is read of these tables has changed, and with it what tokens allow. */
+    static void moved(Tx tx, TableDef<?>... tables) {
+        for (TableDef<?> table : tables) {
+            tx.bumpIndex(table.name());
+        }
+        tx.bumpIndex(TokenResolver.SCOPE);
+    }
+
+    /** A management token exists: there may be no bootstrap without the reset file. */
+    public static void markBootstrapped(Tx tx) {
+        if (tx.index(BOOTSTRAP) == 0) {
+            tx.bumpIndex(BOOTSTRAP);
+        }
+    }
+
+    /** The node was removed: its name is free for another agent. */
+    public static void release(Tx tx, String node) {
+        tx.delete(NODES, Keys.fold(node));
+    }
+}

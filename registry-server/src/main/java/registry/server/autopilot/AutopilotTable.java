@@ -1,0 +1,45 @@
+package registry.server.autopilot;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import registry.api.AutopilotConfig;
+import registry.server.state.Op;
+import registry.server.state.StateView;
+import registry.server.state.TableDef;
+import registry.server.state.Tx;
+
+/** Autopilot's configuration: one row, or none before the first write. */
+public final class AutopilotTable {
+    private static final String KEY = "config";
+
+    public static final TableDef<AutopilotConfig> CONFIG =
+            TableDef.of("autopilot-config", AutopilotConfig.class, config -> KEY, List.of())
+                    .carriedBy((row, here, into) -> row.withIndexes(into.index(), into.index()));
+
+    private AutopilotTable() {}
+
+    static @Nullable AutopilotConfig config(StateView state) {
+        return state.get(CONFIG, KEY);
+    }
+
+    /** On what condition it is written. */
+    public enum Verb {
+        SET,
+        /** When the row's ModifyIndex is the one given; 0: when there is none. */
+        CAS
+    }
+
+    /** The result is whether the configuration was written. */
+    public record Write(AutopilotConfig config, Verb verb, long cas) implements Op {
+        @Override
+        public Boolean apply(Tx tx) {
+            AutopilotConfig before = AutopilotTable.config(tx);
+            boolean may = verb == Verb.SET || cas == (before == null ? 0 : before.modifyIndex());
+            if (may) {
+                long created = before == null ? tx.index() : before.createIndex();
+                tx.put(CONFIG, config.withIndexes(created, tx.index()));
+            }
+            return may;
+        }
+    }
+}

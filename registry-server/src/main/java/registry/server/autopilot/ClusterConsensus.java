@@ -1,0 +1,524 @@
+package registry.server.autopilot;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+import registry.api.ApiException;
+import registry.api.AutopilotConfig;
+import registry.common.os.HeapUse;
+import registry.common.limit.LogLimit;
+import registry.server.autopilot.Bootstrap.Step;
+import registry.server.autopilot.ServerFacts.BootstrapVote;
+import registry.server.config.ServerConfig;
+import registry.server.leader.GrowthLimit;
+import registry.server.leader.Members;
+import registry.server.leader.Members.State;
+import registry.server.raft.Consensus;
+import registry.server.raft.JraftConsensus;
+import registry.server.raft.Predecessor;
+import registry.server.raft.RaftDisk;
+import registry.server.raft.RaftListener;
+import registry.server.raft.StateMachine;
+import registry.rpc.transport.Transport;
+
+/**
+ * Consensus among the servers that gossip knows. It finds or founds the cluster first ({@link
+ * Bootstrap}); until then there is no leader. As the leader it takes newcomers in and lets leavers
+ * go ({@link Voters}). One thread, {@code cluster}, does all of this; it wakes when a member has
+ * changed, and each second.
+ */
+public final class ClusterConsensus implements Consensus {
+    private static final Logger log = LoggerFactory.getLogger(ClusterConsensus.class);
+    private static final long PERIOD_MILLIS = 1_000;
+    private static final long RETRY_MILLIS = 100;
+    private static final long SEEK_SECONDS = 5;
+
+    private final ServerConfig config;
+    private final RaftDisk disk;
+    private final StateMachine stateMachine;
+    private final Transport transport;
+    private final Members members;
+    private final ServerDirectory directory;
+    private final VoterManager voters;
+    private final ServerMonitor monitor;
+    private final Succession succession;
+    private final boolean seeks;
+    private final RaftListener listener;
+    private final long opened = System.nanoTime();
+    private final Semaphore changed = new Semaphore(0);
+    private final Thread thread;
+    private final HeapUse heap = HeapUse.ofProcess();
+    private SortedMap<String, String> published = new TreeMap<>();
+    private int heapTenths;
+
+    /** The identity that this server reports on the RPC port. */
+    private volatile ServerIdentity identity;
+
+    private volatile Map<String, Map<String, String>> reportedFacts = Map.of();
+    private volatile @Nullable JraftConsensus raft;
+    private volatile boolean closed;
+    private final LogLimit reports = new LogLimit(Duration.ofSeconds(10));
+
+    /**
+     * Starts to look for the cluster. A server that needs no others takes part before this returns.
+     *
+     * @param transport serves Raft once this server takes part; the caller opens its port
+     * @param seeks true when addresses of others are configured, even for a server that expects
+     *     none
+     * @throws IOException when the data on disk is unusable; the message says what is damaged and
+     *     what to do
+     */
+    public ClusterConsensus(
+            RaftDisk disk,
+            ServerConfig config,
+            StateMachine stateMachine,
+            Transport transport,
+            Members members,
+            boolean seeks,
+            RaftListener listener)
+            throws IOException {
+        this.disk = disk;
+        this.config = config;
+        this.stateMachine = stateMachine;
+        this.transport = transport;
+        this.members = members;
+        this.seeks = seeks;
+        this.listener = listener;
+        this.directory = new ServerDirectory(config, disk, members);
+        this.voters = new VoterManager(disk, directory, config);
+        this.thread = Thread.ofPlatform().daemon().name("cluster").unstarted(this::loop);
+        this.monitor =
+                new ServerMonitor(
+                        transport, config.datacenter(), config.nodeId(), changed::release);
+        this.succession = new Succession(disk.copies());
+        this.identity = identity(new TreeMap<>());
+        Succession.requireNotReplaced(config.dataDir());
+        PeersFile.apply(disk, config);
+        if (!disk.clusterId().isEmpty() && (disk.hasHistory() || disk.founders().isEmpty())) {
+            takePart();
+        } else {
+            bootstrap();
+        }
+        publish();
+        transport.serve(ServerMonitor.service(config.nodeId(), () -> identity));
+        members.onChange(changed::release);
+        thread.start();
+    }
+
+    private void loop() {
+        try {
+            while (!closed) {
+                boolean again = false;
+                try {
+                    publish();
+                    monitor.poll(directory.addressesToMonitor());
+                    directory.update(responding());
+                    again = raft == null ? bootstrap() : maintain();
+                } catch (ApiException e) {
+                    log.warn("members not changed: error=\"{}\"", e.text());
+                } catch (IOException | RuntimeException e) {
+                    log.error("the cluster can't be maintained", e);
+                }
+                if (changed.tryAcquire(
+                        again ? RETRY_MILLIS : PERIOD_MILLIS, TimeUnit.MILLISECONDS)) {
+                    changed.drainPermits();
+                }
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private List<ServerIdentity> responding() {
+        return monitor.responses().stream().map(ServerMonitor.Response::server).toList();
+    }
+
+    private ServerIdentity identity(SortedMap<String, String> facts) {
+        return new ServerIdentity(
+                config.datacenter(),
+                config.nodeId(),
+                config.nodeName(),
+                directory.ownAddress(),
+                facts,
+                succession.claims(disk.predecessors()),
+                !ofRaft(now -> now.members().leaderId(), "").isEmpty(),
+                ofRaft(now -> now.members().peers(), List.<Peer>of()).stream()
+                        .map(Peer::id)
+                        .toList());
+    }
+
+    private ServerFacts facts() {
+        List<String> founders = disk.founders();
+        var vote = new BootstrapVote(founders.isEmpty() ? "" : disk.clusterId(), founders);
+        String cluster = raft == null ? "" : disk.clusterId();
+        return new ServerFacts(disk.raftId(), cluster, config.options().bootstrapExpect(), vote);
+    }
+
+    private void publish() {
+        SortedMap<String, String> facts = facts().toMap();
+        String room = GrowthLimit.fact(heap);
+        facts.put(GrowthLimit.FACT, room);
+        Set<String> unreached = ofRaft(now -> now.members().unreached(), Set.of());
+        if (!unreached.isEmpty()) {
+            facts.put(VoterManager.UNREACHED, String.join(",", new TreeSet<>(unreached)));
+        }
+        if (disk.isStalled()) {
+            facts.put(
+                    Members.DISK_STALLED,
+                    "writes to the data directory are stalled; check the disk");
+            if (!published.containsKey(Members.DISK_STALLED)) {
+                log.warn("disk write is stalled: data_dir={}", config.dataDir());
+            }
+        }
+        // A change in gossip makes the other servers poll, so the identity has to be set first.
+        identity = identity(facts);
+        if (!facts.equals(published)) {
+            members.publish(facts);
+            published = facts;
+        }
+        int used = heap.percent();
+        if (used >= 50 && used / 10 > heapTenths) {
+            log.warn("the heap fills: used={}% of={}MB", used, heap.max() >> 20);
+        }
+        heapTenths = used / 10;
+    }
+
+    /** Finds or founds the cluster. True when there may be more to do at once. */
+    private boolean bootstrap() throws IOException {
+        List<ServerIdentity> responding = responding();
+        List<ServerFacts> others = new ArrayList<>();
+        for (Members.Peer member : members.all()) {
+            if (member.server()
+                    && member.state() == State.ALIVE
+                    && !member.id().equals(config.nodeId())) {
+                // A server that names a cluster in gossip but does not respond can only delay the
+                // bootstrap. Its other facts are not used.
+                responding.stream()
+                        .filter(server -> server.nodeId().equals(member.id()))
+                        .findFirst()
+                        .map(ServerIdentity::serverFacts)
+                        .or(() -> ServerFacts.unverified(member))
+                        .ifPresent(others::add);
+            }
+        }
+        clusterAtJoinAddresses()
+                .ifPresent(cluster ->
+                        others.removeIf(other ->
+                                !other.clusterId().isEmpty()
+                                        && !other.clusterId().equals(cluster)));
+        boolean mayFoundAlone = !seeks || hasSoughtLongEnough(others);
+        Step step =
+                Bootstrap.next(facts(), others, mayFoundAlone, () -> UUID.randomUUID().toString());
+        switch (step) {
+            case Step.Wait wait -> report(wait.why(), false);
+            case Step.Stuck stuck -> report(stuck.why(), true);
+            case Step.Vote next -> {
+                log.info(
+                        "founding a cluster: cluster_id={} founders={}",
+                        next.vote().clusterId(),
+                        next.vote().founders());
+                disk.bind(next.vote().clusterId(), next.vote().founders());
+                publish();
+                return next.vote().founders().size() > 1 || bootstrap();
+            }
+            case Step.TakePart part -> {
+                takePart();
+                publish();
+            }
+            case Step.Join join
+                    when responding.stream()
+                            .noneMatch(server ->
+                                    server.hasLeader()
+                                            && server.clusterId().equals(join.clusterId())) ->
+                    // The cluster's servers may be in the process of being replaced by empty ones.
+                    report(
+                            "waiting for a leader of cluster %s to respond on the RPC port"
+                                    .formatted(join.clusterId()),
+                            false);
+            case Step.Join join -> {
+                log.info("joining a cluster: cluster_id={}", join.clusterId());
+                disk.bind(join.clusterId(), List.of());
+                takePart();
+                publish();
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Returns the cluster that all join addresses lead to. Other clusters in gossip then do not
+     * keep this server from joining. A server that has cast a bootstrap vote has no choice.
+     */
+    private Optional<String> clusterAtJoinAddresses() {
+        Set<String> joinTargets = members.joinTargets();
+        List<String> clusters =
+                members.all().stream()
+                        .filter(member ->
+                                member.state() == State.ALIVE && joinTargets.contains(member.id()))
+                        .map(Members.Peer::clusterId)
+                        .filter(id -> !id.isEmpty())
+                        .distinct()
+                        .toList();
+        return clusters.size() == 1 && disk.founders().isEmpty()
+                ? Optional.of(clusters.getFirst())
+                : Optional.empty();
+    }
+
+    /** Of several that all look for a cluster, one gives up first. */
+    private boolean hasSoughtLongEnough(List<ServerFacts> others) {
+        boolean isFirst =
+                others.stream()
+                        .filter(other -> other.expect() == 1)
+                        .allMatch(other -> disk.raftId().compareTo(other.raftId()) < 0);
+        return isFirst && System.nanoTime() - opened > TimeUnit.SECONDS.toNanos(SEEK_SECONDS);
+    }
+
+    private void report(String why, boolean isTrouble) {
+        if (reports.allows(why)) {
+            log.atLevel(isTrouble ? Level.ERROR : Level.INFO)
+                    .log("no cluster{}: reason=\"{}\"", isTrouble ? "" : " yet", why);
+        }
+    }
+
+    private void takePart() throws IOException {
+        JraftConsensus started =
+                new JraftConsensus(
+                        disk, config, stateMachine, disk::halt, transport, directory::at, listener);
+        raft = started;
+        connect(started);
+        if (closed) {
+            started.close();
+        }
+    }
+
+    /** Keeps connections and members right. True when there may be more to do at once. */
+    private boolean maintain() throws IOException {
+        JraftConsensus group = raft;
+        if (group == null) {
+            return false;
+        }
+        stopIfReplaced();
+        learnPredecessors();
+        reportOtherClusters();
+        connect(group);
+        group.maintain();
+        if (!group.isLeader()) {
+            voters.follow();
+            return false;
+        }
+        // Removing the recovered server from the voters would disprove a true claim.
+        return !group.isReadyLeader() || !succession.hasPendingClaim() && voters.change(group);
+    }
+
+    private void stopIfReplaced() throws IOException {
+        Set<String> copies = succession.copies();
+        Optional<ServerIdentity> successor =
+                succession.successor(
+                        identity, monitor.responses(), directory::addressOf, System.nanoTime());
+        if (!succession.copies().equals(copies)) {
+            log.warn(
+                    "peers.json was applied to a copy of a server's disk; neither cluster replaces the other: other_cluster_ids={}",
+                    succession.copies());
+            disk.setCopies(succession.copies());
+        }
+        if (successor.isPresent()) {
+            disk.halt(Succession.markReplaced(config.dataDir(), successor.get()));
+        }
+    }
+
+    /** Copies the predecessors to a server that joined after the recovery. */
+    private void learnPredecessors() {
+        for (ServerIdentity server : responding()) {
+            if (server.clusterId().equals(disk.clusterId())
+                    && server.predecessors().size() > disk.predecessors().size()) {
+                disk.setPredecessors(server.predecessors());
+            }
+        }
+    }
+
+    /** Logs the servers of other clusters. Two clusters never merge. */
+    private void reportOtherClusters() {
+        for (ServerIdentity server : responding()) {
+            String theirs = server.clusterId();
+            if (!theirs.isEmpty()
+                    && !theirs.equals(disk.clusterId())
+                    && reports.allows(server.nodeId())) {
+                log.error(
+                        "server belongs to another cluster; the clusters stay apart: server={} address={} cluster_id={} local_cluster_id={}",
+                        server.name(),
+                        server.address(),
+                        theirs,
+                        disk.clusterId());
+            }
+        }
+    }
+
+    /** Keeps connections to all members and candidates, and stores their addresses. */
+    private void connect(JraftConsensus group) {
+        Set<String> wanted = new HashSet<>();
+        group.members().peers().forEach(peer -> wanted.add(peer.id()));
+        for (Voters.Candidate candidate : directory.candidates()) {
+            if (candidate.member().state() == State.ALIVE
+                    && directory.isVerified(candidate.facts().raftId())
+                    && candidate.facts().clusterId().equals(disk.clusterId())) {
+                wanted.add(candidate.facts().raftId());
+            }
+        }
+        group.members().connectOnly(wanted);
+        directory.keep(group.members().peers());
+        Map<String, Map<String, String>> facts = directory.reportedFacts(group.members().peers());
+        facts.put(config.nodeId(), identity.facts());
+        if (!facts.equals(reportedFacts)) {
+            reportedFacts = Map.copyOf(facts);
+        }
+    }
+
+    @Override
+    public String clusterId() {
+        return identity.clusterId();
+    }
+
+    @Override
+    public List<Predecessor> predecessors() {
+        return identity.predecessors();
+    }
+
+    @Override
+    public Map<String, Map<String, String>> reportedFacts() {
+        return reportedFacts;
+    }
+
+    @Override
+    public void handOver() {
+        JraftConsensus leading = raft;
+        if (leading != null) {
+            voters.handOver(leading);
+        }
+    }
+
+    @Override
+    public void awaitRelease() {
+        JraftConsensus leaving = raft;
+        if (leaving != null) {
+            voters.awaitRelease(leaving);
+        }
+    }
+
+    /** Asks Raft; {@code otherwise} before this server takes part in a cluster. */
+    private <T> T ofRaft(Function<JraftConsensus, T> question, T otherwise) {
+        JraftConsensus now = raft;
+        return now == null ? otherwise : question.apply(now);
+    }
+
+    @Override
+    public CompletableFuture<Object> propose(byte[] command) {
+        return ofRaft(
+                now -> now.propose(command),
+                CompletableFuture.failedFuture(ApiException.noLeader()));
+    }
+
+    @Override
+    public CompletableFuture<Void> readIndex() {
+        return ofRaft(
+                JraftConsensus::readIndex, CompletableFuture.failedFuture(ApiException.noLeader()));
+    }
+
+    @Override
+    public boolean isReadyLeader() {
+        return ofRaft(JraftConsensus::isReadyLeader, false);
+    }
+
+    @Override
+    public String leaderId() {
+        return ofRaft(now -> directory.named(now.members().leaderId()).id(), "");
+    }
+
+    @Override
+    public String leaderAddress() {
+        String leader = ofRaft(now -> now.members().leaderId(), "");
+        return leader.isEmpty() ? "" : directory.named(leader).address();
+    }
+
+    @Override
+    public long lastContactMillis() {
+        return ofRaft(JraftConsensus::lastContactMillis, NEVER);
+    }
+
+    @Override
+    public List<Peer> peers() {
+        return ofRaft(
+                now -> now.members().peers().stream().map(directory::named).toList(), List.of());
+    }
+
+    @Override
+    public Set<String> unreached() {
+        return ofRaft(now -> now.members().unreached(), Set.<String>of()).stream()
+                .map(raftId -> directory.named(raftId).address())
+                .collect(Collectors.toSet());
+    }
+
+    @Override
+    public List<FollowerProgress> progress() {
+        return ofRaft(now -> now.members().progress(directory::named), List.of());
+    }
+
+    @Override
+    public void configure(AutopilotConfig autopilot) {
+        voters.configure(autopilot);
+    }
+
+    @Override
+    public void removeVoter(String raftId) {
+        voters.remove(leading(), raftId);
+    }
+
+    @Override
+    public void transferLeadership(String id) {
+        voters.transfer(leading(), id);
+    }
+
+    private JraftConsensus leading() {
+        JraftConsensus now = raft;
+        if (now == null || !now.isLeader()) {
+            throw ApiException.noLeader();
+        }
+        return now;
+    }
+
+    @Override
+    public SortedMap<String, String> stats() {
+        return ofRaft(
+                JraftConsensus::stats,
+                new TreeMap<>(Map.of("raft_id", disk.raftId(), "state", "Follower")));
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        thread.interrupt();
+        monitor.close();
+        JraftConsensus now = raft;
+        if (now != null) {
+            now.close();
+        }
+        directory.awaitWritten();
+    }
+}

@@ -1,0 +1,265 @@
+package registry.server.autopilot;
+
+import java.net.InetSocketAddress;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import registry.common.net.IpText;
+import registry.server.config.ServerConfig;
+import registry.server.leader.Members;
+import registry.server.leader.Members.State;
+import registry.server.raft.Consensus.Peer;
+import registry.server.raft.RaftDisk;
+
+/**
+ * Maps Raft IDs to nodes and addresses.
+ *
+ * <p>Gossip only proposes addresses. A server's address and facts are those that it last reported
+ * on the RPC port, or the address stored on disk if it has not responded since this process
+ * started. Gossip supplies the membership state, and the names of servers that never responded.
+ * Thread-safe.
+ */
+final class ServerDirectory {
+    private final ServerConfig config;
+    private final String address;
+    private final RaftDisk disk;
+    private final Members members;
+
+    /** The last identity that each server of this cluster reported, by Raft ID. */
+    private final Map<String, ServerIdentity> verified = new ConcurrentHashMap<>();
+
+    /** The gossip member of each Raft ID, also after gossip has forgotten a verified server. */
+    private final Map<String, Members.Peer> seen = new ConcurrentHashMap<>();
+
+    private volatile boolean changed = true;
+
+    /** The addresses of the other servers that are stored on disk. */
+    private volatile SortedMap<String, InetSocketAddress> kept;
+
+    /** The thread of the last write of {@link #kept}. Guarded by this. */
+    private @Nullable Thread writer;
+
+    ServerDirectory(ServerConfig config, RaftDisk disk, Members members) {
+        this.config = config;
+        this.address = IpText.withPort(config.address(), config.rpcPort());
+        this.disk = disk;
+        this.members = members;
+        this.kept = disk.addresses();
+        members.onChange(() -> changed = true);
+    }
+
+    /** Returns this server's own RPC address as {@code ip:port}. */
+    String ownAddress() {
+        return address;
+    }
+
+    /**
+     * Returns the addresses to monitor: those that gossip proposes, and those of the Raft peers.
+     */
+    Set<String> addressesToMonitor() {
+        Set<String> addresses = new HashSet<>(ServerMonitor.proposedAddresses(members).keySet());
+        kept.keySet().forEach(raftId -> addresses.add(addressOf(raftId)));
+        // If this server runs on a copy of a disk, the original is not in the member table.
+        members.rival()
+                .filter(Members.Peer::server)
+                .ifPresent(
+                        rival -> addresses.add(IpText.withPort(rival.address(), rival.rpcPort())));
+        addresses.removeAll(List.of(address, ""));
+        return addresses;
+    }
+
+    /**
+     * Records the identities of the servers that are responding. A server keeps its address while
+     * it responds there, even if a copy of its disk responds elsewhere.
+     */
+    void update(List<ServerIdentity> responding) {
+        List<ServerIdentity> own =
+                responding.stream()
+                        .filter(server ->
+                                server.clusterId().isEmpty()
+                                        || server.clusterId().equals(disk.clusterId()))
+                        .filter(server -> !server.raftId().equals(disk.raftId()))
+                        .toList();
+        for (ServerIdentity server : own) {
+            ServerIdentity known = verified.get(server.raftId());
+            boolean isStillThere =
+                    known != null
+                            && own.stream()
+                                    .anyMatch(other ->
+                                            other.raftId().equals(known.raftId())
+                                                    && other.address().equals(known.address()));
+            if (!server.equals(known)
+                    && (known == null
+                            || !isStillThere
+                            || known.address().equals(server.address()))) {
+                verified.put(server.raftId(), server);
+                changed = true;
+            }
+        }
+    }
+
+    /** Returns whether the server with this Raft ID has ever responded on the RPC port. */
+    boolean isVerified(String raftId) {
+        return verified.containsKey(raftId);
+    }
+
+    /** Returns the facts of the given servers that have responded, by node ID. */
+    Map<String, Map<String, String>> reportedFacts(List<Peer> group) {
+        Map<String, Map<String, String>> facts = new HashMap<>();
+        for (Peer peer : group) {
+            ServerIdentity server = verified.get(peer.id());
+            if (server != null) {
+                facts.put(server.nodeId(), server.facts());
+            }
+        }
+        return facts;
+    }
+
+    /**
+     * Returns the servers in gossip that have a Raft ID. A member that claims the Raft ID of
+     * another verified server is left out, and the facts of a verified server replace those from
+     * gossip.
+     */
+    List<Voters.Candidate> candidates() {
+        changed = false;
+        List<Voters.Candidate> candidates = new ArrayList<>();
+        for (Members.Peer gossiped : members.all()) {
+            String raftId = ServerFacts.of(gossiped).map(ServerFacts::raftId).orElse("");
+            ServerIdentity server = verified.get(raftId);
+            if (raftId.isEmpty()
+                    || server != null
+                            && !(server.nodeId().equals(gossiped.id())
+                                    && server.name().equals(gossiped.name()))) {
+                continue;
+            }
+            Members.Peer member = server == null ? gossiped : withFacts(gossiped, server.facts());
+            candidates.add(new Voters.Candidate(member, ServerFacts.of(member.facts())));
+            seen.merge(raftId, member, ServerDirectory::better);
+        }
+        Set<String> listed =
+                candidates.stream()
+                        .map(candidate -> candidate.facts().raftId())
+                        .collect(Collectors.toSet());
+        seen.keySet()
+                .removeIf(raftId ->
+                        !listed.contains(raftId)
+                                && !isVerified(raftId)
+                                && !kept.containsKey(raftId));
+        return List.copyOf(candidates);
+    }
+
+    private static Members.Peer withFacts(Members.Peer member, SortedMap<String, String> facts) {
+        return new Members.Peer(
+                member.id(),
+                member.name(),
+                member.address(),
+                member.server(),
+                member.rpcPort(),
+                member.state(),
+                member.tags(),
+                facts);
+    }
+
+    /** Prefers the live member, because a renamed server stays listed under its old name. */
+    private static Members.Peer better(Members.Peer known, Members.Peer said) {
+        return known.state() == State.ALIVE
+                        && said.state() != State.ALIVE
+                        && !known.id().equals(said.id())
+                ? known
+                : said;
+    }
+
+    Members.@Nullable Peer member(String raftId) {
+        if (changed) {
+            candidates();
+        }
+        return seen.get(raftId);
+    }
+
+    /** Returns a server's verified or stored address, or null if it has neither. */
+    @Nullable InetSocketAddress at(String raftId) {
+        ServerIdentity server = verified.get(raftId);
+        return server == null ? kept.get(raftId) : IpText.socketAddress(server.address());
+    }
+
+    /** Returns the address of {@link #at} as {@code ip:port}, or an empty string. */
+    String addressOf(String raftId) {
+        InetSocketAddress at = at(raftId);
+        return at == null ? "" : IpText.withPort(IpText.shortest(at.getAddress()), at.getPort());
+    }
+
+    /**
+     * Stores the addresses of the group's members for the next start. It writes them in the
+     * background, so that a hung disk does not block the caller: once per process, which replaces a
+     * lost copy, and after every change. Call it periodically.
+     */
+    synchronized void keep(List<Peer> group) {
+        SortedMap<String, InetSocketAddress> found = new TreeMap<>();
+        for (Peer peer : group) {
+            InetSocketAddress at = at(peer.id());
+            if (at != null && !at.isUnresolved() && !peer.id().equals(disk.raftId())) {
+                found.put(peer.id(), at);
+            }
+        }
+        // An empty list means that this is the only server, so it must not stand for "unknown".
+        boolean isKnown =
+                !found.isEmpty()
+                        || group.stream().map(Peer::id).toList().equals(List.of(disk.raftId()));
+        if (isKnown && (writer == null || (!found.equals(kept) && !writer.isAlive()))) {
+            kept = found;
+            writer =
+                    Thread.ofPlatform()
+                            .daemon()
+                            .name("peer-addresses")
+                            .start(() -> disk.keep(found));
+        }
+    }
+
+    /** Waits for the write that {@link #keep} has started. */
+    synchronized void awaitWritten() {
+        try {
+            if (writer != null) {
+                writer.join();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Returns the node behind a Raft ID. An unknown node is identified by the Raft ID alone. */
+    Peer named(String raftId) {
+        return named(new Peer(raftId, "", "", true, true));
+    }
+
+    /** Returns a member of the Raft group with its node ID, name and address. */
+    Peer named(Peer peer) {
+        if (peer.id().equals(disk.raftId())) {
+            return new Peer(
+                    config.nodeId(), config.nodeName(), address, peer.leader(), peer.voter());
+        }
+        ServerIdentity server = verified.get(peer.id());
+        if (server != null) {
+            return new Peer(
+                    server.nodeId(), server.name(), server.address(), peer.leader(), peer.voter());
+        }
+        Members.Peer member = member(peer.id());
+        String stored = addressOf(peer.id());
+        if (member == null) {
+            return new Peer(peer.id(), "", stored, peer.leader(), peer.voter());
+        }
+        return new Peer(
+                member.id(),
+                member.name(),
+                stored.isEmpty() ? IpText.withPort(member.address(), member.rpcPort()) : stored,
+                peer.leader(),
+                peer.voter());
+    }
+}

@@ -1,0 +1,154 @@
+package registry.server.autopilot;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.UnaryOperator;
+import registry.common.os.DurableFiles;
+import registry.server.autopilot.ServerMonitor.Response;
+import registry.server.raft.Predecessor;
+
+/**
+ * Decides whether this server's cluster has been replaced by a recovery with {@code peers.json}.
+ *
+ * <p>A recovered server claims that its new cluster succeeds the old one. The claim is evaluated as
+ * follows:
+ *
+ * <ol>
+ *   <li>If a server of this cluster {@linkplain ServerIdentity#disproves disproves} the claim after
+ *       it was first seen, the recovery ran on a copy of a disk. The claiming cluster is then
+ *       ignored permanently.
+ *   <li>If the claim comes from the address that the recovered server had in this cluster, that
+ *       server cannot still be running there, and the claim is accepted immediately.
+ *   <li>Otherwise the claim is accepted after it has stood for {@link #CLAIM_TIMEOUT}.
+ * </ol>
+ *
+ * <p>Gossip does not list a copy that has the original's name, so the old cluster never sees its
+ * claim. Such a copy meets the original in the name conflict and withdraws the claim itself.
+ *
+ * <p>Not thread-safe.
+ */
+final class Succession {
+    /** The time that the recovered server has to show that it is still a member of this cluster. */
+    static final Duration CLAIM_TIMEOUT = Duration.ofSeconds(15);
+
+    /** The file that keeps a replaced server from starting, relative to the data directory. */
+    private static final String MARKER = "raft/replaced-by";
+
+    private final Set<String> copies;
+
+    /** When each claiming cluster was first seen, by {@link System#nanoTime}. */
+    private final Map<String, Long> firstSeen = new HashMap<>();
+
+    /**
+     * @param copies the stored result of {@link #copies}
+     */
+    Succession(Set<String> copies) {
+        this.copies = new TreeSet<>(copies);
+    }
+
+    /**
+     * Returns the IDs of the clusters that are a copy of this one, or of which this one is a copy.
+     */
+    Set<String> copies() {
+        return Set.copyOf(copies);
+    }
+
+    /** Returns whether a claim has been neither accepted nor disproved yet. */
+    boolean hasPendingClaim() {
+        return !copies.containsAll(firstSeen.keySet());
+    }
+
+    /** Returns the predecessors that a server of this cluster still claims to replace. */
+    List<Predecessor> claims(List<Predecessor> predecessors) {
+        return predecessors.stream()
+                .filter(predecessor -> !copies.contains(predecessor.clusterId()))
+                .toList();
+    }
+
+    /**
+     * * Returns a server of the cluster that replaces this one, if there is such a cluster.
+     *
+     * @param knownAddress returns the RPC address of a member of this cluster by its Raft ID
+     */
+    Optional<ServerIdentity> successor(
+            ServerIdentity self,
+            List<Response> responses,
+            UnaryOperator<String> knownAddress,
+            long now) {
+        firstSeen
+                .keySet()
+                .retainAll(
+                        responses.stream().map(response -> response.server().clusterId()).toList());
+        for (Response response : responses) {
+            ServerIdentity claimant = response.server();
+            withdrawIfOriginal(self, claimant);
+            Predecessor claim = claimant.claimOn(self.clusterId()).orElse(null);
+            if (claim == null || copies.contains(claimant.clusterId())) {
+                continue;
+            }
+            long since = firstSeen.computeIfAbsent(claimant.clusterId(), _ -> now);
+            if (self.disproves(claim) || isDisproved(claim, responses, since)) {
+                copies.add(claimant.clusterId());
+            } else if (claimant.address().equals(knownAddress.apply(claim.raftId()))
+                    || now - since >= CLAIM_TIMEOUT.toNanos()) {
+                return Optional.of(claimant);
+            }
+        }
+        return Optional.empty();
+    }
+
+    /** Withdraws this cluster's claim if the other server is the one that it was recovered from. */
+    private void withdrawIfOriginal(ServerIdentity self, ServerIdentity other) {
+        if (self.claimOn(other.clusterId())
+                .filter(claim -> claim.raftId().equals(other.raftId()))
+                .isPresent()) {
+            copies.add(other.clusterId());
+        }
+    }
+
+    private static boolean isDisproved(Predecessor claim, List<Response> responses, long since) {
+        return responses.stream()
+                .anyMatch(response ->
+                        response.requestedAt() - since > 0
+                                && response.server().clusterId().equals(claim.clusterId())
+                                && response.server().disproves(claim));
+    }
+
+    /** Records durably that this server was replaced, and returns the message for the operator. */
+    static String markReplaced(Path dataDir, ServerIdentity successor) throws IOException {
+        String description =
+                "cluster_id=%s server=%s address=%s"
+                        .formatted(successor.clusterId(), successor.name(), successor.address());
+        DurableFiles.replace(dataDir.resolve(MARKER), (description + "\n").getBytes(UTF_8));
+        return message(dataDir, description);
+    }
+
+    /**
+     * Prevents a replaced server from starting.
+     *
+     * @throws IOException with a message for the operator, if this server was replaced
+     */
+    static void requireNotReplaced(Path dataDir) throws IOException {
+        Path marker = dataDir.resolve(MARKER);
+        if (Files.exists(marker)) {
+            throw new IOException(message(dataDir, Files.readString(marker).strip()));
+        }
+    }
+
+    private static String message(Path dataDir, String successor) {
+        return ("this server's cluster was replaced by a recovery with peers.json (%s), so it no longer serves requests. Its data is unchanged."
+                        + " To join the recovered cluster, move %s away and start the agent with an empty data directory."
+                        + " If the recovery was a mistake, stop the recovered servers, delete %s and start the agent")
+                .formatted(successor, dataDir, dataDir.resolve(MARKER));
+    }
+}

@@ -1,0 +1,291 @@
+package registry.server.autopilot;
+
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.api.ApiException;
+import registry.api.AutopilotConfig;
+import registry.server.config.ServerConfig;
+import registry.server.leader.Members;
+import registry.server.leader.Members.State;
+import registry.server.raft.Consensus;
+import registry.server.raft.Consensus.Peer;
+import registry.server.raft.JraftConsensus;
+import registry.server.raft.MemberChange;
+import registry.server.raft.RaftDisk;
+
+/**
+ * Changes the members of the group, as its leader, by the rules of {@link Voters}, and hands
+ * leadership to another voter: by an operator's wish, or before this server leaves.
+ */
+final class VoterManager {
+    private static final long LEAVE_SECONDS = 5;
+
+    /** The fact that names the voters to which a server has no connection, by Raft ID. */
+    static final String UNREACHED = "unreached";
+
+    /** How long no voter may reach a leader's port before another server leads. */
+    private static final long UNREACHED_SECONDS = 10;
+
+    /** What another server can't mend either is not tried all the time. */
+    private static final long AGAIN_SECONDS = 300;
+
+    private static final Logger log = LoggerFactory.getLogger(VoterManager.class);
+
+    private final RaftDisk disk;
+    private final ServerDirectory directory;
+    private final Duration deadServerDelay;
+    private volatile AutopilotConfig autopilot;
+
+    /** When each learner had first caught up with this leader; for the thread {@code cluster}. */
+    private final Map<String, Long> readySince = new HashMap<>();
+
+    /** When this leader may hand over because nobody reaches it; for the thread {@code cluster}. */
+    private long handOverAt = System.nanoTime();
+
+    /** The last log index at the previous call of {@link #transferIfDiskStalled}. */
+    private long previousLastIndex = Long.MAX_VALUE;
+
+    VoterManager(RaftDisk disk, ServerDirectory directory, ServerConfig config) {
+        this.disk = disk;
+        this.directory = directory;
+        this.deadServerDelay = config.options().deadServerDelay();
+        this.autopilot = config.options().autopilot();
+    }
+
+    void configure(AutopilotConfig config) {
+        autopilot = config;
+    }
+
+    /** Another server leads: if this one does again, newcomers have to be healthy anew. */
+    void follow() {
+        keepFor(UNREACHED_SECONDS);
+        readySince.clear();
+        previousLastIndex = Long.MAX_VALUE;
+    }
+
+    private void keepFor(long seconds) {
+        long then = System.nanoTime() + TimeUnit.SECONDS.toNanos(seconds);
+        handOverAt = then - handOverAt > 0 ? then : handOverAt;
+    }
+
+    /**
+     * Nobody else can write while no server reaches the leader's port, as behind a firewall.
+     * Another server leads then, if it reaches a quorum without this one.
+     */
+    private void handOverIfUnreached(JraftConsensus leading) {
+        if (!leading.members().reachedBy().isEmpty()) {
+            keepFor(UNREACHED_SECONDS);
+        } else if (System.nanoTime() - handOverAt > 0
+                && transferToSome(leading, other -> reachesQuorum(other, ids(leading, true)))) {
+            log.warn("no server reaches the port of this leader, another one takes over");
+            keepFor(AGAIN_SECONDS);
+        }
+    }
+
+    private boolean reachesQuorum(String other, Set<String> voters) {
+        Members.Peer member = directory.member(other);
+        String unreached = member == null ? "" : member.facts().getOrDefault(UNREACHED, "");
+        var reached = new HashSet<>(voters);
+        reached.remove(disk.raftId());
+        reached.removeAll(List.of(unreached.split(",")));
+        return reached.size() > voters.size() / 2;
+    }
+
+    /**
+     * Transfers leadership away from a stalled disk. The followers can commit without the leader's
+     * disk, but only until its write queue is full.
+     *
+     * <p>This server cannot vote while its disk is stalled, so the voters with a working disk must
+     * be a quorum. Otherwise it remains the leader and continues to serve reads.
+     *
+     * @return whether a transfer has started
+     */
+    private boolean transferIfDiskStalled(JraftConsensus leading) {
+        long index = previousLastIndex;
+        previousLastIndex = leading.members().lastAppendedIndex();
+        if (!disk.isStalled()) {
+            return false;
+        }
+        Set<String> healthy = new HashSet<>(leading.members().aliveVoters());
+        healthy.removeIf(voter ->
+                voter.equals(disk.raftId())
+                        || reportsStalledDisk(voter)
+                        || !leading.members().hasAcknowledged(voter, index));
+        if (healthy.size() <= ids(leading, true).size() / 2
+                || !transferToSome(leading, healthy::contains)) {
+            return false;
+        }
+        log.warn("transferring leadership because the disk is stalled");
+        return true;
+    }
+
+    private boolean reportsStalledDisk(String raftId) {
+        Members.Peer member = directory.member(raftId);
+        return member != null && member.facts().containsKey(Members.DISK_STALLED);
+    }
+
+    /** Makes the next membership changes. Returns true if there were any, as more may follow. */
+    boolean change(JraftConsensus leading) {
+        if (transferIfDiskStalled(leading)) {
+            return false;
+        }
+        handOverIfUnreached(leading);
+        long now = System.nanoTime();
+        // A learner that gossip misses is removed: who is here still has been healthy all along.
+        readySince.keySet().retainAll(ids(leading, false));
+        Map<String, Duration> readyFor = new HashMap<>();
+        for (String learner : leading.members().readyLearners()) {
+            long since = readySince.computeIfAbsent(learner, id -> now);
+            readyFor.put(learner, Duration.ofNanos(now - since));
+        }
+        Voters group = group(leading, readyFor);
+        List<MemberChange> changes =
+                group.next(candidates(group), disk.clusterId(), RaftDisk::isOf);
+        for (MemberChange change : changes) {
+            if (change instanceof MemberChange.AddVoter promoted) {
+                leading.members().change(new MemberChange.RemoveLearner(promoted.raftId()));
+            }
+            leading.members().change(change);
+            log.info(
+                    "member changed: change={} node={} silent={}",
+                    change,
+                    directory.named(change.raftId()).node(),
+                    group.silent().getOrDefault(change.raftId(), Duration.ZERO));
+        }
+        return !changes.isEmpty();
+    }
+
+    /** Leaves out newcomers that are known only from gossip. */
+    private List<Voters.Candidate> candidates(Voters group) {
+        return directory.candidates().stream()
+                .filter(candidate -> {
+                    String raftId = candidate.facts().raftId();
+                    return directory.isVerified(raftId)
+                            || group.voters().contains(raftId)
+                            || group.learners().contains(raftId);
+                })
+                .toList();
+    }
+
+    void remove(JraftConsensus leading, String raftId) {
+        if (!group(leading, Map.of()).canDoWithout(raftId)) {
+            throw ApiException.refused(
+                    "the remaining servers that answer are no quorum without it");
+        }
+        leading.members().change(new MemberChange.RemoveVoter(raftId));
+    }
+
+    private Voters group(JraftConsensus leading, Map<String, Duration> ready) {
+        return new Voters(
+                disk.raftId(),
+                ids(leading, true),
+                leading.members().aliveVoters(),
+                leading.members().leaving(),
+                leading.members().silentVoters(),
+                ids(leading, false),
+                ready,
+                autopilot,
+                deadServerDelay);
+    }
+
+    static Set<String> ids(JraftConsensus of, boolean voters) {
+        return of.members().peers().stream()
+                .filter(peer -> peer.voter() == voters)
+                .map(Peer::id)
+                .collect(Collectors.toSet());
+    }
+
+    /** {@code id} may be a raft id, too; see {@link Consensus#transferLeadership}. */
+    void transfer(JraftConsensus leading, String id) {
+        if (id.equals(directory.named(disk.raftId()).id()) || id.equals(disk.raftId())) {
+            throw ApiException.refused("server \"%s\" leads already", id);
+        }
+        String to = "";
+        for (Peer peer : leading.members().peers()) {
+            if (peer.voter() && (peer.id().equals(id) || directory.named(peer).id().equals(id))) {
+                to = peer.id();
+            }
+        }
+        if (to.isEmpty() && !id.isEmpty()) {
+            throw ApiException.refused("no voter has the id \"%s\"", id);
+        }
+        if (leading.members().aliveVoters().size() < 2) {
+            throw ApiException.refused("no other voter answers");
+        }
+        leading.transferLeadership(to);
+        await(() -> anotherLeads(leading));
+        if (!anotherLeads(leading)) {
+            throw ApiException.refused("the other server did not take over in time");
+        }
+    }
+
+    void handOver(JraftConsensus leading) {
+        if (ids(leading, true).size() < 2) {
+            return;
+        }
+        await(() -> {
+            if (leading.isLeader()) {
+                // Refused while another member change runs or the other server is behind: tries
+                // again later.
+                transferToSome(leading, _ -> true);
+            }
+            return anotherLeads(leading);
+        });
+    }
+
+    /** While it hands over, this server is no leader any more and names itself as such. */
+    private boolean anotherLeads(JraftConsensus here) {
+        String leader = here.members().leaderId();
+        return !here.isLeader() && !leader.isEmpty() && !leader.equals(disk.raftId());
+    }
+
+    /** False when no voter that answers is fit for it. */
+    private boolean transferToSome(JraftConsensus leading, Predicate<String> fit) {
+        Set<String> others = new TreeSet<>(leading.members().aliveVoters());
+        others.remove(disk.raftId());
+        others.removeIf(other -> {
+            Members.Peer member = directory.member(other);
+            return (member != null && member.state() != State.ALIVE)
+                    || reportsStalledDisk(other)
+                    || !fit.test(other);
+        });
+        for (String other : others) {
+            try {
+                leading.transferLeadership(other);
+                return true;
+            } catch (ApiException refused) {
+                // Another server may be nearer.
+            }
+        }
+        return false;
+    }
+
+    void awaitRelease(JraftConsensus leaving) {
+        leaving.members().sayLeaving();
+        await(() -> {
+            Set<String> voters = ids(leaving, true);
+            return !voters.contains(disk.raftId()) || voters.size() == 1;
+        });
+    }
+
+    private static void await(BooleanSupplier done) {
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(LEAVE_SECONDS);
+        while (!done.getAsBoolean()
+                && System.nanoTime() - deadline < 0
+                && !Thread.currentThread().isInterrupted()) {
+            LockSupport.parkNanos(10_000_000);
+        }
+    }
+}

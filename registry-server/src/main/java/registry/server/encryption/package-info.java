@@ -1,7 +1,0 @@
-/**
- * What only holders of a cluster's key can read, forge or join: gossip, and port 8300 without TLS.
- */
-@NullMarked
-package registry.server.encryption;
-
-import org.jspecify.annotations.NullMarked;

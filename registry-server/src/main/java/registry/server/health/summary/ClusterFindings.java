@@ -1,0 +1,64 @@
+package registry.server.health.summary;
+
+import java.util.ArrayList;
+import java.util.List;
+import registry.api.Judgement.Finding;
+import registry.api.Judgement.State;
+import registry.api.Judgement.Subject;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Resource;
+import registry.server.acl.policy.Right;
+import registry.server.leader.Members.Peer;
+
+/**
+ * Reports gossip members that belong to another cluster, with the commands that fix the problem.
+ */
+final class ClusterFindings {
+    private static final int MAX_NAMES = 5;
+
+    private ClusterFindings() {}
+
+    /**
+     * Returns one problem for foreign servers and one for foreign client agents, if there are any.
+     *
+     * @param foreign the live members of other clusters
+     * @param caller determines which nodes the messages may name
+     */
+    static List<Finding> of(List<Peer> foreign, Authorizer caller) {
+        List<Finding> problems = new ArrayList<>();
+        List<Peer> servers = foreign.stream().filter(Peer::server).toList();
+        if (!servers.isEmpty()) {
+            String message =
+                    ("Two clusters share this gossip pool: the servers of the other cluster are %s. If those servers should join this cluster, run"
+                                    + " \"registry leave\" on each, move its data directory away, and start it again. Otherwise run \"registry leave\" on each, and"
+                                    + " remove this cluster's addresses from its retry_join")
+                            .formatted(names(servers, caller));
+            problems.add(Finding.of(State.DOWN, Subject.SERVERS, "", message, null));
+        }
+        List<Peer> clients = foreign.stream().filter(member -> !member.server()).toList();
+        if (!clients.isEmpty()) {
+            String message =
+                    ("Some client agents belong to another cluster: %s. To move an agent to this cluster, run \"registry leave\" on it and start it again"
+                                    + " with retry_join set to this cluster's servers")
+                            .formatted(names(clients, caller));
+            problems.add(Finding.of(State.DEGRADED, Subject.SERVERS, "", message, null));
+        }
+        return problems;
+    }
+
+    private static String names(List<Peer> members, Authorizer caller) {
+        List<String> readable =
+                members.stream()
+                        .filter(member -> caller.allows(Right.read(Resource.NODE, member.name())))
+                        .limit(MAX_NAMES)
+                        .map(member -> "%s (%s)".formatted(member.name(), member.address()))
+                        .toList();
+        int unnamed = members.size() - readable.size();
+        if (unnamed == 0) {
+            return String.join(", ", readable);
+        }
+        return readable.isEmpty()
+                ? "hidden by ACLs"
+                : String.join(", ", readable) + " and " + unnamed + " more";
+    }
+}

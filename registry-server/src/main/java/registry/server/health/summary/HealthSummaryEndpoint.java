@@ -1,0 +1,312 @@
+package registry.server.health.summary;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+import registry.api.Judgement;
+import registry.api.Judgement.Finding;
+import registry.common.util.LruMap;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Rules;
+import registry.server.health.summary.Judge.Absence;
+import registry.server.health.summary.Judge.Absent;
+import registry.server.health.summary.Judge.Servers;
+import registry.server.leader.ClusterMembers;
+import registry.server.leader.Members;
+import registry.server.autopilot.Autopilot;
+import registry.server.autopilot.ServersHealth.ServerHealth;
+import registry.server.raft.Consensus;
+import registry.server.rpc.ReadPlan;
+import registry.rpc.ServerRequest;
+import registry.server.rpc.ServerRoute;
+import registry.server.state.State;
+import registry.server.state.StateStore;
+
+/**
+ * Serves the health summary and logs its changes.
+ *
+ * <p>A background thread runs once a second on every server and records since when each voter has
+ * been missing from gossip. On the leader, it also records when each problem first appeared and
+ * logs changes of the headline. While there is no leader, it logs the reason once a minute.
+ */
+public final class HealthSummaryEndpoint implements AutoCloseable {
+    public static final List<ServerRoute<HealthSummaryEndpoint>> ROUTES =
+            List.of(ServerRoute.read(ServerRequest.HEALTH_SUMMARY, HealthSummaryEndpoint::summary));
+
+    private static final Logger log = LoggerFactory.getLogger(HealthSummaryEndpoint.class);
+    private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
+
+    /** The time without a leader before the first warning is logged. */
+    private static final Duration NO_LEADER_LOG_DELAY = Duration.ofSeconds(5);
+
+    private static final Duration NO_LEADER_LOG_INTERVAL = Duration.ofMinutes(1);
+
+    /** The time for which a cached summary is reused while the state is unchanged. */
+    private static final Duration CACHE_TTL = Duration.ofMillis(500);
+
+    /**
+     * The time that a live server must be unhealthy before it is reported. This hides short delays,
+     * and gives gossip time to detect a server that has actually failed.
+     */
+    private static final Duration UNHEALTHY_GRACE_PERIOD = Duration.ofSeconds(12);
+
+    private final StateStore store;
+    private final Consensus consensus;
+    private final Members members;
+    private final Autopilot autopilot;
+    private final Supplier<List<Finding>> otherProblems;
+    private final InstantSource clock;
+    private final Thread thread =
+            Thread.ofVirtual().name("health-summary").unstarted(this::monitor);
+
+    /** The voters that gossip does not list as alive, by name. Written only by {@link #thread}. */
+    private volatile SortedMap<String, Absent> missingVoters = new TreeMap<>();
+
+    /**
+     * The time of the first evaluation as the current leader, or null if this server is not the
+     * leader.
+     */
+    private volatile @Nullable Instant leaderSince;
+
+    /**
+     * When each current problem first appeared, by {@link #key}. Used for problems that have no
+     * start time of their own.
+     */
+    private volatile Map<String, @Nullable Instant> firstSeen = Map.of();
+
+    /**
+     * Recent summaries, cached because many web UI clients poll concurrently. Guarded by itself.
+     */
+    private final Map<Asked, Made> cache = new LruMap<>(16);
+
+    private record Asked(Rules rules, String service) {}
+
+    private record Made(long index, Instant time, Judgement summary) {}
+
+    /**
+     * @param otherProblems supplies problems from other parts of the server, such as ACL
+     *     replication
+     */
+    public HealthSummaryEndpoint(
+            StateStore store,
+            Consensus consensus,
+            Members members,
+            Autopilot autopilot,
+            Supplier<List<Finding>> otherProblems,
+            InstantSource clock) {
+        this.otherProblems = otherProblems;
+        this.store = store;
+        this.consensus = consensus;
+        this.members = members;
+        this.autopilot = autopilot;
+        this.clock = clock;
+    }
+
+    public void start() {
+        thread.start();
+    }
+
+    /**
+     * Handles {@code GET /v1/health/summary}. The result covers only data that the caller may read.
+     */
+    ReadPlan summary(ServerRequest request) {
+        String service = request.first("service");
+        return ReadPlan.now((state, caller) -> cachedSummary(state, caller, service));
+    }
+
+    private Judgement cachedSummary(State state, Authorizer caller, String service) {
+        var cacheKey = new Asked(caller.rules(), service);
+        Made last;
+        synchronized (cache) {
+            last = cache.get(cacheKey);
+        }
+        Instant now = clock.instant();
+        if (last == null
+                || last.index() < state.index()
+                || last.time().isBefore(now.minus(CACHE_TTL))) {
+            // Computed outside the lock, so that one client cannot make others wait.
+            last = new Made(state.index(), now, evaluate(state, caller, service));
+            synchronized (cache) {
+                cache.put(cacheKey, last);
+            }
+        }
+        return last.summary();
+    }
+
+    private Judgement evaluate(State state, Authorizer caller, String service) {
+        Instant now = clock.instant();
+        List<Members.Peer> all = members.all();
+        Set<String> unreachableHosts =
+                all.stream()
+                        .filter(member -> member.state() == Members.State.FAILED)
+                        .filter(member -> !member.facts().containsKey(Members.ENDED))
+                        .map(Members.Peer::name)
+                        .collect(Collectors.toSet());
+        List<Finding> problems = new ArrayList<>(otherProblems.get());
+        var cluster = new ClusterMembers(consensus);
+        problems.addAll(
+                MemberFindings.of(
+                        all.stream().filter(member -> !cluster.isForeign(member)).toList(),
+                        caller,
+                        now));
+        problems.addAll(ClusterFindings.of(cluster.foreign(all), caller));
+        Judgement summary =
+                new Judge(state, servers(), unreachableHosts, now, service).evaluate(problems);
+        Map<String, @Nullable Instant> times = firstSeen;
+        summary.problems().replaceAll(each -> each.withDefaultSince(times.get(key(each))));
+        return summary;
+    }
+
+    private static String key(Finding problem) {
+        String subject = problem.name().isEmpty() ? problem.message() : problem.name();
+        return problem.kind() + " " + subject + " " + problem.state();
+    }
+
+    /**
+     * Records the start time of new problems and forgets resolved ones.
+     *
+     * @param now null in the first evaluation of a new leader, which cannot know when the existing
+     *     problems started
+     */
+    private void updateFirstSeen(Judgement summary, @Nullable Instant now) {
+        var times = new HashMap<String, @Nullable Instant>();
+        for (Finding each : summary.problems()) {
+            times.put(key(each), firstSeen.getOrDefault(key(each), now));
+        }
+        firstSeen = times;
+    }
+
+    /**
+     * Returns the status of the voters. The leader combines gossip with Autopilot's health data;
+     * other servers have only gossip.
+     */
+    private Servers servers() {
+        boolean isLeader = consensus.isReadyLeader();
+        var unavailable = new TreeMap<>(isLeader ? new TreeMap<>() : missingVoters);
+        SortedSet<String> disconnected = disconnected();
+        int voters = (int) consensus.peers().stream().filter(Consensus.Peer::voter).count();
+        if (isLeader) {
+            Instant graceCutoff = clock.instant().minus(UNHEALTHY_GRACE_PERIOD);
+            Instant first = leaderSince;
+            boolean isEstablishedLeader = first != null && first.isBefore(graceCutoff);
+            for (ServerHealth server : autopilot.health().servers()) {
+                Instant since = Instant.parse(server.stableSince());
+                Absent failure = missingVoters.get(server.name());
+                if (failure == null && isEstablishedLeader && since.isBefore(graceCutoff)) {
+                    boolean isDisconnected = disconnected.contains(server.address());
+                    failure =
+                            new Absent(
+                                    isDisconnected ? Absence.DISCONNECTED : Absence.UNHEALTHY,
+                                    since);
+                }
+                if (failure != null && server.voter() && !server.healthy()) {
+                    unavailable.put(server.name(), failure);
+                }
+            }
+        }
+        boolean leaderReachable =
+                !consensus.leaderId().isEmpty()
+                        && !disconnected.contains(consensus.leaderAddress());
+        return new Servers(isLeader || leaderReachable, voters, unavailable, disconnected);
+    }
+
+    /** Returns the addresses of the live voters to which this server has no connection. */
+    private SortedSet<String> disconnected() {
+        Set<String> unreached = consensus.unreached();
+        return consensus.peers().stream()
+                .filter(peer -> !missingVoters.containsKey(peer.node()))
+                .map(Consensus.Peer::address)
+                .filter(unreached::contains)
+                .collect(Collectors.toCollection(TreeSet::new));
+    }
+
+    private void monitor() {
+        String loggedMessage = "";
+        String previousMessage = "";
+        Instant lastNoLeaderLog = clock.instant();
+        long lastIndex = -1;
+        int unchangedPolls = 0;
+        while (true) {
+            LockSupport.parkNanos(POLL_INTERVAL.toNanos());
+            if (Thread.currentThread().isInterrupted()) {
+                return;
+            }
+            updateMissingVoters();
+            Instant now = clock.instant();
+            State state = store.current();
+            unchangedPolls = state.index() == lastIndex ? unchangedPolls + 1 : 0;
+            lastIndex = state.index();
+            // While the state is unchanged, only time-based problems can appear, so evaluate less
+            // often.
+            if (consensus.isReadyLeader() && (unchangedPolls < 2 || unchangedPolls % 10 == 0)) {
+                Judgement summary = evaluate(state, Authorizer.ALLOW_ALL, "");
+                updateFirstSeen(summary, leaderSince == null ? null : now);
+                leaderSince = leaderSince == null ? now : leaderSince;
+                // Log a message only after two consecutive evaluations, to skip transient problems.
+                if (summary.message().equals(previousMessage)
+                        && !summary.message().equals(loggedMessage)) {
+                    loggedMessage = summary.message();
+                    log.atLevel(
+                                    summary.state() == Judgement.State.HEALTHY
+                                            ? Level.INFO
+                                            : Level.WARN)
+                            .log(
+                                    "cluster health changed: state={} message=\"{}\"",
+                                    summary.state().jsonValue(),
+                                    loggedMessage);
+                }
+                previousMessage = summary.message();
+            }
+            leaderSince = consensus.isReadyLeader() ? leaderSince : null;
+            if (!consensus.leaderId().isEmpty()) {
+                lastNoLeaderLog = now.minus(NO_LEADER_LOG_INTERVAL).plus(NO_LEADER_LOG_DELAY);
+            } else if (now.isAfter(lastNoLeaderLog.plus(NO_LEADER_LOG_INTERVAL))) {
+                lastNoLeaderLog = now;
+                log.warn("no leader elected: message=\"{}\"", Wording.servers(servers()));
+            }
+        }
+    }
+
+    private void updateMissingVoters() {
+        Map<String, String> alive =
+                members.all().stream()
+                        .filter(member -> member.state() == Members.State.ALIVE)
+                        .collect(
+                                Collectors.toMap(
+                                        Members.Peer::id, Members.Peer::name, (one, _) -> one));
+        var current = new TreeMap<String, Absent>();
+        for (Consensus.Peer peer : consensus.peers()) {
+            if (peer.voter() && !alive.containsKey(peer.id())) {
+                String name = peer.node().isEmpty() ? peer.address() : peer.node();
+                Absent previous = missingVoters.get(name);
+                boolean nameIsAlive = alive.containsValue(name);
+                Instant since = previous == null ? clock.instant() : previous.since();
+                current.put(
+                        name,
+                        new Absent(nameIsAlive ? Absence.DATA_LOST : Absence.UNREACHABLE, since));
+            }
+        }
+        missingVoters = current;
+    }
+
+    @Override
+    public void close() {
+        thread.interrupt();
+    }
+}

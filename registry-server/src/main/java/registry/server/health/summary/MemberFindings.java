@@ -1,0 +1,140 @@
+package registry.server.health.summary;
+
+import java.time.DateTimeException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import registry.api.Judgement.Finding;
+import registry.api.Judgement.State;
+import registry.api.Judgement.Subject;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Resource;
+import registry.server.acl.policy.Right;
+import registry.server.leader.Members;
+import registry.server.leader.Members.Peer;
+
+/**
+ * Reports the problems that agents publish through gossip: expiring certificates, failed
+ * registrations, and warnings about their hosts.
+ */
+final class MemberFindings {
+    /**
+     * A certificate is reported in the last tenth of its lifetime, but at most this long before it
+     * expires.
+     */
+    private static final Duration MAX_EXPIRY_NOTICE = Duration.ofDays(30);
+
+    private MemberFindings() {}
+
+    private record Expiry(String node, Instant warnAt, Instant expiresAt) {}
+
+    /** Returns the problems of the nodes and services that the caller may read. */
+    static List<Finding> of(List<Peer> members, Authorizer caller, Instant now) {
+        List<Peer> alive =
+                members.stream().filter(each -> each.state() == Members.State.ALIVE).toList();
+        List<Finding> problems = new ArrayList<>(certificates(alive, caller, now));
+        problems.addAll(failedRegistrations(alive, caller));
+        problems.addAll(warnings(members, caller));
+        return problems;
+    }
+
+    private static List<Finding> certificates(List<Peer> alive, Authorizer caller, Instant now) {
+        List<Finding> problems = new ArrayList<>();
+        for (String fact : List.of(Members.CERTIFICATE, Members.AUTHORITY)) {
+            alive.stream()
+                    .filter(each -> caller.allows(Right.read(Resource.NODE, each.name())))
+                    .flatMap(each -> expiry(each, fact))
+                    .filter(each -> !each.warnAt().isAfter(now))
+                    .sorted(Comparator.comparing(Expiry::expiresAt))
+                    .collect(Collectors.partitioningBy(each -> each.expiresAt().isAfter(now)))
+                    .forEach((valid, expiring) -> {
+                        if (!expiring.isEmpty()) {
+                            problems.add(
+                                    certificates(fact.equals(Members.AUTHORITY), valid, expiring));
+                        }
+                    });
+        }
+        return problems;
+    }
+
+    private static Finding certificates(boolean isCa, boolean valid, List<Expiry> expiring) {
+        Expiry first = expiring.getFirst();
+        List<String> nodes = expiring.stream().map(Expiry::node).toList();
+        String message = Wording.certificates(isCa, nodes, valid ? first.expiresAt() : null);
+        Instant since = valid ? first.warnAt() : first.expiresAt();
+        return Finding.of(State.DEGRADED, Subject.SERVERS, "", message, since);
+    }
+
+    /**
+     * Parses a validity period of the form START/END. Returns an empty stream if the member has not
+     * published a valid one.
+     */
+    private static Stream<Expiry> expiry(Peer member, String fact) {
+        String[] times = member.facts().getOrDefault(fact, "").split("/", 2);
+        try {
+            Instant expiresAt = Instant.parse(times[times.length - 1]);
+            Duration tenthOfLifetime =
+                    Duration.between(Instant.parse(times[0]), expiresAt).dividedBy(10);
+            Duration notice =
+                    tenthOfLifetime.compareTo(MAX_EXPIRY_NOTICE) < 0
+                            ? tenthOfLifetime
+                            : MAX_EXPIRY_NOTICE;
+            return Stream.of(new Expiry(member.name(), expiresAt.minus(notice), expiresAt));
+        } catch (DateTimeException notPublished) {
+            return Stream.of();
+        }
+    }
+
+    private static List<Finding> failedRegistrations(List<Peer> alive, Authorizer caller) {
+        List<Finding> problems = new ArrayList<>();
+        Map<List<String>, List<String>> nodesByFailure = new LinkedHashMap<>();
+        for (Peer member : alive) {
+            member.facts()
+                    .forEach((fact, reason) -> {
+                        String service = fact.replaceFirst("^" + Members.REFUSED, "");
+                        Right needed =
+                                service.isEmpty()
+                                        ? Right.read(Resource.NODE, member.name())
+                                        : Right.read(Resource.SERVICE, service);
+                        if (fact.startsWith(Members.REFUSED) && caller.allows(needed)) {
+                            nodesByFailure
+                                    .computeIfAbsent(
+                                            List.of(service, reason), _ -> new ArrayList<>())
+                                    .add(member.name());
+                        }
+                    });
+        }
+        nodesByFailure.forEach((failure, nodes) -> {
+            String message =
+                    Wording.registrationFailed(failure.getFirst(), nodes, failure.getLast());
+            problems.add(Finding.of(State.DEGRADED, Subject.SERVICE, "", message, null));
+        });
+        return problems;
+    }
+
+    /** Returns the warnings of live and failed members. A last warning may explain the failure. */
+    private static List<Finding> warnings(List<Peer> members, Authorizer caller) {
+        return members.stream()
+                .filter(each ->
+                        each.state() == Members.State.ALIVE || each.state() == Members.State.FAILED)
+                .filter(each -> caller.allows(Right.read(Resource.NODE, each.name())))
+                .flatMap(each ->
+                        each.facts().entrySet().stream()
+                                .filter(fact -> fact.getKey().startsWith(Members.WARNING))
+                                .map(fact -> each.name() + ": " + fact.getValue())
+                                .map(message ->
+                                        Finding.of(
+                                                State.DEGRADED,
+                                                Subject.NODE,
+                                                each.name(),
+                                                message,
+                                                null)))
+                .toList();
+    }
+}

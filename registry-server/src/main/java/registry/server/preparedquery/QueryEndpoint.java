@@ -1,0 +1,292 @@
+package registry.server.preparedquery;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
+import registry.api.PreparedQuery;
+import registry.api.PreparedQuery.ServiceQuery;
+import registry.api.ServiceEntry;
+import registry.api.json.GoDuration;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Resource;
+import registry.server.acl.policy.Right;
+import registry.api.compat.GoBody;
+import registry.server.raft.Consensus;
+import registry.rpc.Answer;
+import registry.rpc.Consistency;
+import registry.server.rpc.Proposer;
+import registry.server.rpc.ReadPlan;
+import registry.rpc.ServerRequest;
+import registry.server.rpc.ServerRoute;
+import registry.rpc.Trait;
+import registry.server.state.Keys;
+import registry.server.state.State;
+
+/** Keeps prepared queries, shows them and runs them. Source: Consul 1.9.8 */
+public record QueryEndpoint(Proposer proposer, Consensus consensus, String datacenter) {
+    public static final List<ServerRoute<QueryEndpoint>> ROUTES =
+            ServerRoute.all(
+                    Set.of(Trait.DISCOVERY),
+                    ServerRoute.write("POST", "/v1/query", QueryEndpoint::create),
+                    ServerRoute.write("PUT", "/v1/query/", QueryEndpoint::update),
+                    ServerRoute.write("DELETE", "/v1/query/", QueryEndpoint::delete),
+                    ServerRoute.read("/v1/query", QueryEndpoint::list),
+                    ServerRoute.read("/v1/query/", QueryEndpoint::get),
+                    ServerRoute.read(
+                            "/v1/query/*/execute",
+                            QueryEndpoint::execute,
+                            "near",
+                            "limit",
+                            "connect",
+                            ServerRoute.AGENT,
+                            ServerRoute.ADDRESS),
+                    ServerRoute.read("/v1/query/*/explain", QueryEndpoint::explain),
+                    ServerRoute.read(ServerRequest.QUERY_RUN, QueryEndpoint::run));
+
+    private static final String INVALID = "Invalid prepared query: ";
+    private static final String HIDDEN = "<hidden>";
+
+    /** With this parameter an execution that finds nothing shows the query, for others to run. */
+    static final String FAILOVER = "failover";
+
+    private static final Right MANAGE = Right.write(Resource.ACL, "");
+
+    Answer create(State state, Authorizer caller, ServerRequest request) {
+        PreparedQuery query = query(request);
+        mayWrite(caller, query, query.name());
+        if (!query.id().isEmpty()) {
+            throw ApiException.refused("ID must be empty when creating a new prepared query");
+        }
+        check(query);
+        String id = UUID.randomUUID().toString();
+        return Answer.json(
+                request, Map.of("ID", proposer.propose(new QueryOp.Create(query.withId(id)))));
+    }
+
+    Answer update(State state, Authorizer caller, ServerRequest request) {
+        PreparedQuery query = query(request);
+        mayWrite(caller, query, query.name());
+        String id = known(state, caller, request);
+        check(query);
+        proposer.propose(new QueryOp.Update(query.withId(id)));
+        return Answer.empty(200);
+    }
+
+    Answer delete(State state, Authorizer caller, ServerRequest request) {
+        proposer.propose(new QueryOp.Delete(known(state, caller, request)));
+        return Answer.empty(200);
+    }
+
+    private static PreparedQuery query(ServerRequest request) {
+        return GoBody.readOptional(request.body(), body -> body.record(PreparedQuery.class));
+    }
+
+    /**
+     * @param asked how the request names the query
+     */
+    private static void mayWrite(Authorizer caller, PreparedQuery query, String asked) {
+        Right right = Right.write(Resource.QUERY, query.name());
+        if (query.isTemplate()) {
+            caller.requireBelow(right, asked);
+        } else {
+            caller.require(right, asked);
+        }
+    }
+
+    /**
+     * The id of a query that the caller may change. The log decides in the end, but an unknown one
+     * is reported before errors in the query.
+     */
+    private static String known(State state, Authorizer caller, ServerRequest request) {
+        String id = Keys.fold(request.name());
+        PreparedQuery known = QueryTable.get(state, id);
+        if (known != null) {
+            mayWrite(caller, known, id);
+        }
+        Keys.requireUuid(id, "Prepared Query lookup failed: failed prepared query lookup");
+        return QueryTable.required(state, id).id();
+    }
+
+    private static void check(PreparedQuery query) {
+        if (query.name().isEmpty() && query.session().isEmpty() && !query.isTemplate()) {
+            throw ApiException.refused(INVALID + "Must be bound to a session");
+        }
+        if (query.token().equals(HIDDEN)) {
+            throw ApiException.refused(
+                    INVALID
+                            + "Bad Token '%s', it looks like a query definition with a redacted token was submitted"
+                                    .formatted(HIDDEN));
+        }
+        if (query.service().service().isEmpty()) {
+            throw ApiException.refused(INVALID + "Must provide a Service name to query");
+        }
+        int nearest = query.service().failover().nearestN();
+        if (nearest < 0) {
+            throw ApiException.refused(INVALID + "Bad NearestN '" + nearest + "', must be >= 0");
+        }
+        checkTtl(query.dns().ttl());
+        if (query.isTemplate()) {
+            QueryTemplate.compile(query);
+        }
+    }
+
+    private static void checkTtl(String text) {
+        if (text.isEmpty()) {
+            return;
+        }
+        Duration ttl;
+        try {
+            ttl = GoDuration.parse(text);
+        } catch (IllegalArgumentException e) {
+            throw ApiException.refused(
+                    INVALID
+                            + "Bad DNS TTL '%s': time: invalid duration \"%s\""
+                                    .formatted(text, text));
+        }
+        if (ttl.isNegative()) {
+            throw ApiException.refused(
+                    INVALID + "DNS TTL '%d', must be >=0".formatted(ttl.toNanos()));
+        }
+    }
+
+    /** {@code /v1/query}: all queries by id. */
+    public ReadPlan list(ServerRequest request) {
+        return ReadPlan.of(
+                QueryTable.QUERIES.name(),
+                (state, caller) ->
+                        state.table(QueryTable.QUERIES).rows().values().stream()
+                                .filter(query -> isListed(caller, query))
+                                .map(query -> shown(caller, query, query.id()))
+                                .toList());
+    }
+
+    /** Queries without a name are listed only for those who manage access control. */
+    private static boolean isListed(Authorizer caller, PreparedQuery query) {
+        return query.name().isEmpty() && !query.isTemplate()
+                ? caller.allows(MANAGE)
+                : caller.allows(Right.read(Resource.QUERY, query.name()));
+    }
+
+    /**
+     * Returns the query, with its token redacted unless the caller has {@code acl:write}.
+     *
+     * @param requestedName how the request names the query; a denial reveals nothing else
+     */
+    private static PreparedQuery shown(
+            Authorizer caller, PreparedQuery query, String requestedName) {
+        if (!query.name().isEmpty() || query.isTemplate()) {
+            caller.require(Right.read(Resource.QUERY, query.name()), requestedName);
+        }
+        return query.token().isEmpty() || caller.allows(MANAGE) ? query : query.withToken(HIDDEN);
+    }
+
+    /** {@code /v1/query/ID}: a list of one. */
+    public ReadPlan get(ServerRequest request) {
+        String id = Keys.fold(request.name());
+        Keys.requireUuid(id, "failed prepared query lookup");
+        return ReadPlan.of(
+                QueryTable.QUERIES.name(),
+                (state, caller) -> List.of(shown(caller, found(QueryTable.get(state, id)), id)));
+    }
+
+    /**
+     * {@code /v1/query/ID-OR-NAME/execute}: the instances, in a new random order each time. Never
+     * blocks.
+     */
+    public ReadPlan execute(ServerRequest request) {
+        Meta meta = Meta.of(request, consensus);
+        return now((state, caller) -> {
+            PreparedQuery query = found(QueryTable.resolve(state, request.name()));
+            return executed(query.service(), query.dns(), request, state, meta);
+        });
+    }
+
+    private Executed executed(
+            ServiceQuery query,
+            PreparedQuery.Dns dns,
+            ServerRequest request,
+            State state,
+            Meta meta) {
+        List<ServiceEntry> found = Execution.run(state, query, request);
+        return new Executed(
+                found.isEmpty() && request.has(FAILOVER) ? query : null,
+                query.service(),
+                found,
+                dns,
+                datacenter,
+                0,
+                meta);
+    }
+
+    /** Runs a query of another datacenter, which the name holds as JSON. */
+    public ReadPlan run(ServerRequest request) {
+        ServiceQuery query =
+                GoBody.readInternal(request.name().getBytes(UTF_8), ServiceQuery.class);
+        Meta meta = Meta.of(request, consensus);
+        return now(
+                (state, caller) -> executed(query, PreparedQuery.Dns.NONE, request, state, meta));
+    }
+
+    private record Executed(
+            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable ServiceQuery query,
+            String service,
+            List<ServiceEntry> nodes,
+            PreparedQuery.Dns dns,
+            String datacenter,
+            int failovers,
+            @JsonUnwrapped Meta meta) {}
+
+    private record Explained(PreparedQuery query, @JsonUnwrapped Meta meta) {}
+
+    /** What describes the answer itself, as in Consul. */
+    private record Meta(
+            int index,
+            long lastContact,
+            boolean knownLeader,
+            String consistencyLevel,
+            boolean notModified) {
+        static Meta of(ServerRequest request, Consensus consensus) {
+            String consistency =
+                    switch (request.consistency()) {
+                        case DEFAULT -> "leader";
+                        case CONSISTENT -> "consistent";
+                        case STALE -> "stale";
+                    };
+            boolean isStale = request.consistency() == Consistency.STALE;
+            long ageNanos =
+                    isStale ? TimeUnit.MILLISECONDS.toNanos(consensus.lastContactMillis()) : 0;
+            boolean knownLeader = !isStale || !consensus.leaderId().isEmpty();
+            return new Meta(0, ageNanos, knownLeader, consistency, false);
+        }
+    }
+
+    /** {@code /v1/query/ID-OR-NAME/explain}: the query that would be run. */
+    public ReadPlan explain(ServerRequest request) {
+        Meta meta = Meta.of(request, consensus);
+        return now((state, caller) -> {
+            PreparedQuery query =
+                    shown(caller, found(QueryTable.resolve(state, request.name())), request.name());
+            return new Explained(query, meta);
+        });
+    }
+
+    private static ReadPlan now(ReadPlan.ForCaller answer) {
+        return ReadPlan.of(List.of(), state -> 1, answer).uncached();
+    }
+
+    private static PreparedQuery found(@Nullable PreparedQuery query) {
+        if (query == null) {
+            throw ApiException.notFound("Query not found");
+        }
+        return query;
+    }
+}

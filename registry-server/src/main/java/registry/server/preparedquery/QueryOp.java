@@ -1,0 +1,81 @@
+package registry.server.preparedquery;
+
+import registry.api.ApiException;
+import registry.api.PreparedQuery;
+import registry.server.session.SessionTable;
+import registry.server.state.Keys;
+import registry.server.state.Op;
+import registry.server.state.TableDef;
+import registry.server.state.Tx;
+
+/** What changes prepared queries. Each one's result is the query's id. */
+public sealed interface QueryOp extends Op {
+    /** Adds a query. One whose ID exists already was sent twice. */
+    record Create(PreparedQuery query) implements QueryOp {
+        @Override
+        public String apply(Tx tx) {
+            if (QueryTable.get(tx, query.id()) == null) {
+                put(tx, query, tx.index());
+            }
+            return query.id();
+        }
+    }
+
+    record Update(PreparedQuery query) implements QueryOp {
+        @Override
+        public String apply(Tx tx) {
+            PreparedQuery before = QueryTable.required(tx, query.id());
+            if (!query.withIndexes(before.createIndex(), before.modifyIndex()).equals(before)) {
+                put(tx, query, before.createIndex());
+            }
+            return query.id();
+        }
+    }
+
+    record Delete(String id) implements QueryOp {
+        @Override
+        public String apply(Tx tx) {
+            QueryTable.required(tx, id);
+            QueryTable.remove(tx, id);
+            return id;
+        }
+    }
+
+    private static void put(Tx tx, PreparedQuery query, long created) {
+        refuseAlias(tx, query);
+        String session = query.session();
+        if (!session.isEmpty() && !SessionTable.lives(tx, session)) {
+            Keys.requireUuid(session, "invalid session");
+            throw ApiException.refused("invalid session \"" + session + "\"");
+        }
+        tx.put(QueryTable.QUERIES, query.withIndexes(created, tx.index()));
+        tx.bumpIndex(QueryTable.QUERIES.name());
+    }
+
+    /**
+     * Queries are found by ID or by name. So a name must be unique, and must not be another query's
+     * ID.
+     */
+    private static void refuseAlias(Tx tx, PreparedQuery query) {
+        String name = Keys.fold(query.name());
+        if (name.isEmpty()) {
+            if (query.isTemplate() && isAnothers(tx, QueryTable.BY_PREFIX, name, query.id())) {
+                throw ApiException.refused("a query template with an empty name already exists");
+            }
+            return;
+        }
+        if (isAnothers(tx, QueryTable.BY_NAME, name, query.id())) {
+            throw ApiException.refused(
+                    "name '" + query.name() + "' aliases an existing query name");
+        }
+        if (QueryTable.get(tx, name) != null) {
+            throw ApiException.refused("name '" + query.name() + "' aliases an existing query ID");
+        }
+    }
+
+    private static boolean isAnothers(
+            Tx tx, TableDef.Grouping<PreparedQuery> grouping, String name, String id) {
+        return tx.table(QueryTable.QUERIES).group(grouping, name).keySet().stream()
+                .anyMatch(holder -> !holder.equals(id));
+    }
+}

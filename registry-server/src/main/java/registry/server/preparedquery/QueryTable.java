@@ -1,0 +1,93 @@
+package registry.server.preparedquery;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
+import registry.api.PreparedQuery;
+import registry.server.state.Keys;
+import registry.server.state.State;
+import registry.server.state.StateView;
+import registry.server.state.TableDef;
+import registry.server.state.Tx;
+
+/** Prepared queries: their table, and how a name finds one. */
+public final class QueryTable {
+
+    /** Longer names match no template, which bounds the size of the result. */
+    private static final int MAX_NAME = 255;
+
+    static final TableDef.Grouping<PreparedQuery> BY_NAME =
+            new TableDef.Grouping<>(
+                    query -> query.name().isEmpty() ? null : Keys.fold(query.name()));
+
+    /** Templates by their prefix in any case, which may be empty. */
+    static final TableDef.Grouping<PreparedQuery> BY_PREFIX =
+            new TableDef.Grouping<>(query -> query.isTemplate() ? Keys.fold(query.name()) : null);
+
+    static final TableDef.Grouping<PreparedQuery> BY_SESSION =
+            new TableDef.Grouping<>(query -> query.session().isEmpty() ? null : query.session());
+
+    public static final TableDef<PreparedQuery> QUERIES =
+            TableDef.of(
+                            "prepared-queries",
+                            PreparedQuery.class,
+                            PreparedQuery::id,
+                            List.of(BY_NAME, BY_PREFIX, BY_SESSION))
+                    .carriedBy(
+                            (query, here, into) ->
+                                    query.withIndexes(query.createIndex(), into.index()),
+                            "prepared-queries");
+
+    private QueryTable() {}
+
+    static @Nullable PreparedQuery get(StateView state, String id) {
+        return state.get(QUERIES, id);
+    }
+
+    /**
+     * The query of an id, else of a name, else the template with the longest prefix of it; ready to
+     * be run.
+     */
+    public static @Nullable PreparedQuery resolve(State state, String idOrName) {
+        String name = Keys.fold(idOrName);
+        PreparedQuery byId = get(state, name);
+        if (byId != null && byId.isTemplate()) {
+            throw ApiException.refused(
+                    "prepared query templates can only be resolved up by name, not by ID");
+        }
+        PreparedQuery found = byId == null ? first(state, BY_NAME, name) : byId;
+        if (found == null && name.length() <= MAX_NAME) {
+            for (int length = name.length(); length >= 0 && found == null; length--) {
+                found = first(state, BY_PREFIX, name.substring(0, length));
+            }
+        }
+        return found != null && found.isTemplate()
+                ? QueryTemplate.compile(found).fill(idOrName)
+                : found;
+    }
+
+    private static @Nullable PreparedQuery first(
+            State state, TableDef.Grouping<PreparedQuery> grouping, String name) {
+        return state.table(QUERIES).group(grouping, name).values().stream()
+                .findFirst()
+                .orElse(null);
+    }
+
+    static PreparedQuery required(StateView state, String id) {
+        PreparedQuery query = get(state, id);
+        if (query == null) {
+            throw ApiException.refused("Cannot modify non-existent prepared query: '" + id + "'");
+        }
+        return query;
+    }
+
+    public static void sessionEnded(Tx tx, String session) {
+        List.copyOf(tx.table(QUERIES).group(BY_SESSION, session).keySet())
+                .forEach(id -> remove(tx, id));
+    }
+
+    static void remove(Tx tx, String id) {
+        tx.delete(QUERIES, id);
+        tx.bumpIndex(QUERIES.name());
+    }
+}

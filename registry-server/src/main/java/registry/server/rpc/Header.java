@@ -1,4 +1,0 @@
-package registry.server.rpc;
-
-/** One line of an answer's head. */
-public record Header(String name, String value) {}

@@ -1,8 +1,0 @@
-package registry.server.token;
-
-/**
- * The token that a node's agent has made itself, as the cluster has come to know it first.
- *
- * @param digest of its secret, see {@link Tokens#digest}
- */
-public record NodeToken(String node, String digest) {}

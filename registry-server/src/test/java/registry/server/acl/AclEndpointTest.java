@@ -1,0 +1,399 @@
+package registry.server.acl;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletionException;
+import java.util.stream.Stream;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.api.AclGrants;
+import registry.api.AclGrants.Link;
+import registry.api.AclPolicy;
+import registry.api.AclRole;
+import registry.api.AclToken;
+import registry.api.ApiException;
+import registry.api.json.Json;
+import registry.server.TestServer;
+import registry.server.acl.policy.DefaultPolicy;
+import registry.server.acl.policy.Grant;
+import registry.server.acl.policy.Resource;
+import registry.server.acl.policy.Right;
+import registry.server.acl.policy.Rules;
+import registry.server.config.AclConfig;
+import registry.server.leader.Members;
+import registry.rpc.CurrentToken;
+import registry.rpc.ServerRequest;
+
+final class AclEndpointTest {
+    private static final String ROOT = "root";
+    private static final String READ_APP = "key_prefix \"app/\" { policy = \"read\" }";
+
+    @TempDir private Path dataDir;
+    @AutoClose private TestServer test;
+
+    @BeforeEach
+    void start() {
+        test = new TestServer(dataDir, new AclConfig(true, DefaultPolicy.DENY, ROOT, true, false));
+        await().ignoreExceptions()
+                .until(() ->
+                        test.text("GET /v1/acl/token/self", "", "token=root").contains("root"));
+    }
+
+    private static AclGrants policies(String... names) {
+        List<Link> links = List.of(names).stream().map(name -> new Link("", name)).toList();
+        return new AclGrants(links, List.of(), List.of(), List.of());
+    }
+
+    private static AclToken token(String description, AclGrants grants) {
+        return new AclToken("", "", description, List.of(), grants, false, "", "", "", 0, 0);
+    }
+
+    private JsonNode write(String route, String id, Object body) {
+        return CurrentToken.as(ROOT, () -> test.write(route, id, body));
+    }
+
+    private JsonNode create(AclToken token) {
+        return write("PUT /v1/acl/token", "", token);
+    }
+
+    private JsonNode createFor(String lifetime) {
+        return write("PUT /v1/acl/token", "", Map.of("ExpirationTTL", lifetime));
+    }
+
+    private JsonNode update(JsonNode before, AclToken token) {
+        return write("PUT /v1/acl/token/", accessor(before), token);
+    }
+
+    private void delete(String kind, String id) {
+        assertThat(write("DELETE /v1/acl/" + kind + "/", id, "").asBoolean()).isTrue();
+    }
+
+    private JsonNode policy(String name, String rules) {
+        return write("PUT /v1/acl/policy", "", AclPolicy.of("", name, "", rules));
+    }
+
+    private JsonNode policy(String id, String name, String rules) {
+        return write("PUT /v1/acl/policy/", id, AclPolicy.of("", name, "", rules));
+    }
+
+    private JsonNode role(String name, AclGrants grants) {
+        return write("PUT /v1/acl/role", "", new AclRole("", name, "", grants, "", 0, 0));
+    }
+
+    private JsonNode bootstrap(String secret) {
+        return test.write("PUT /v1/acl/bootstrap", "", Map.of("BootstrapSecret", secret));
+    }
+
+    private static JsonNode json(String text) {
+        return Json.tree(text.getBytes(UTF_8));
+    }
+
+    private Rules rules(JsonNode token) {
+        String text = test.text(ServerRequest.ACL_GRANT, "", "token=" + secret(token));
+        return Json.read(text.getBytes(UTF_8), Grant.class).rules();
+    }
+
+    private static String secret(JsonNode token) {
+        return token.path("SecretID").asText();
+    }
+
+    private static String accessor(JsonNode token) {
+        return token.path("AccessorID").asText();
+    }
+
+    private static void refused(String text, ThrowingCallable call) {
+        assertThatThrownBy(call).isInstanceOf(ApiException.class).hasMessageStartingWith(text);
+    }
+
+    @Test
+    void rejectedBootstrapDoesNotAppendToLog() {
+        await().until(() ->
+                test.text("GET /v1/acl/policies", "", "token=root").contains("read-only"));
+        long before = test.consensus.index();
+        refused("Permission denied: ACL bootstrap no longer allowed", () -> bootstrap(""));
+        assertThat(test.consensus.index()).isEqualTo(before);
+    }
+
+    @Test
+    void theResetFileAllowsOneMoreBootstrap() throws IOException {
+        Path file = dataDir.resolve("acl-bootstrap-reset");
+        Files.writeString(file, "4711\n");
+        String error = "";
+        try {
+            bootstrap("");
+        } catch (ApiException e) {
+            error = e.text();
+        }
+        assertThat(error)
+                .startsWith("Invalid bootstrap reset index (specified 4711, reset index: ");
+        Files.writeString(file, error.replaceAll(".*: |\\)", ""));
+        String chosen = UUID.randomUUID().toString();
+
+        JsonNode token = bootstrap(chosen);
+
+        assertThat(secret(token)).isEqualTo(chosen);
+        assertThat(rules(token)).isEqualTo(Rules.ALL);
+        assertThat(file).doesNotExist();
+        refused("Permission denied: ", () -> bootstrap(""));
+    }
+
+    @Test
+    void tokensHaveTheRulesOfTheirPoliciesRolesAndIdentities() {
+        policy("app", READ_APP);
+        var here = new AclGrants.NodeIdentity("n1", "dc1");
+        var elsewhere = new AclGrants.NodeIdentity("n2", "dc2");
+        var web = new AclGrants.ServiceIdentity("web", List.of());
+        role("ops", new AclGrants(List.of(), List.of(web), List.of(here, elsewhere), List.of()));
+
+        JsonNode token =
+                create(
+                        new AclToken(
+                                "",
+                                "",
+                                "",
+                                List.of(new Link("", "ops")),
+                                policies("app"),
+                                false,
+                                "",
+                                "",
+                                "",
+                                0,
+                                0));
+
+        assertThat(token.at("/Policies/0/Name").asText()).isEqualTo("app");
+        assertThat(token.at("/Roles/0/Name").asText()).isEqualTo("ops");
+        Rules rules = rules(token);
+        assertThat(rules.allow(Right.read(Resource.KEY, "app/x"))).isTrue();
+        assertThat(rules.allow(Right.write(Resource.KEY, "app/x"))).isFalse();
+        assertThat(rules.allow(Right.write(Resource.SERVICE, "web"))).isTrue();
+        assertThat(rules.allow(Right.write(Resource.NODE, "n1"))).isTrue();
+        assertThat(rules.allow(Right.write(Resource.NODE, "n2"))).isFalse();
+    }
+
+    @Test
+    void expandedTokenHasAllItsPolicies() {
+        var web = new AclGrants.ServiceIdentity("web", List.of());
+        JsonNode token =
+                create(token("", new AclGrants(List.of(), List.of(web), List.of(), List.of())));
+
+        JsonNode expanded =
+                json(test.text("GET /v1/acl/token/self", "", "token=" + secret(token), "expanded"));
+
+        assertThat(expanded.path("AgentACLDefaultPolicy").asText()).isEqualTo("deny");
+        assertThat(expanded.at("/ExpandedPolicies/0/Name").asText())
+                .isEqualTo("service identity web");
+        assertThat(expanded.at("/ExpandedPolicies/0/Rules").asText())
+                .startsWith("service \"web\" { policy = \"write\" }\n");
+    }
+
+    @Test
+    void deletedPolicyVanishesFromTokensAndItsNewNameShowsInThem() {
+        String id = policy("app", READ_APP).path("ID").asText();
+        JsonNode token = create(token("", policies("app")));
+        var name = "/Policies/0/Name";
+
+        policy(id, "renamed", READ_APP);
+        assertThat(read(token).at(name).asText()).isEqualTo("renamed");
+
+        delete("policy", id);
+        assertThat(read(token).has("Policies")).isFalse();
+        assertThat(rules(token)).isEqualTo(Rules.of(List.of(), false));
+    }
+
+    private JsonNode read(JsonNode token) {
+        return json(test.text("GET /v1/acl/token/", accessor(token), "token=root"));
+    }
+
+    @Test
+    void updateReplacesWhatATokenIsGivenAndKeepsItsSecret() {
+        policy("app", READ_APP);
+        JsonNode before = create(token("one", policies("app")));
+        var changed = token("two", AclGrants.NONE);
+
+        JsonNode after = update(before, changed);
+
+        assertThat(secret(after)).isEqualTo(secret(before));
+        assertThat(after.path("Description").asText()).isEqualTo("two");
+        assertThat(after.has("Policies")).isFalse();
+        assertThat(after.path("Hash")).isNotEqualTo(before.path("Hash"));
+        assertThat(after.path("CreateIndex")).isEqualTo(before.path("CreateIndex"));
+    }
+
+    @Test
+    void cloneHasTheSameGrantsUnderANewSecret() {
+        policy("app", READ_APP);
+        JsonNode deleted = policy("deleted", READ_APP);
+        JsonNode source = create(token("one", policies("app", "deleted")));
+        delete("policy", deleted.path("ID").asText());
+
+        JsonNode clone = write("PUT /v1/acl/token/*/clone", accessor(source), Map.of());
+
+        assertThat(clone.path("Policies").findValuesAsText("Name")).containsExactly("app");
+        assertThat(clone.path("Description").asText()).isEqualTo("one");
+        assertThat(secret(clone)).isNotEqualTo(secret(source));
+    }
+
+    @Test
+    void expiredTokenIsUnknownAndThenRemoved() {
+        JsonNode token = createFor("1m");
+        assertThat(token.path("ExpirationTime").asText()).isNotEmpty();
+        assertThat(rules(token)).isNotNull();
+
+        test.nanos.addAndGet(Duration.ofMinutes(1).toNanos());
+        test.members.put("n1", "127.0.0.1", 8300, Members.State.ALIVE);
+
+        await().until(() ->
+                !test.text("GET /v1/acl/tokens", "", "token=root").contains(accessor(token)));
+        refused("ACL not found", () -> grant(secret(token)));
+    }
+
+    @Test
+    void tokenExpiresAtTheTimeThatWasAskedForAndHasAnIndexOfItsOwn() {
+        String time = Instant.now().plusSeconds(3600).truncatedTo(ChronoUnit.SECONDS).toString();
+        var wanted =
+                new AclToken("", "", "", List.of(), AclGrants.NONE, false, time, "", "", 90_000, 0);
+
+        JsonNode token = create(wanted);
+        JsonNode updated = update(token, wanted);
+
+        assertThat(token.path("ExpirationTime").asText()).isEqualTo(time);
+        assertThat(updated.path("ExpirationTime").asText()).isEqualTo(time);
+        assertThat(token.path("CreateIndex").asLong()).isLessThan(90_000);
+        assertThat(updated.path("CreateIndex")).isEqualTo(token.path("CreateIndex"));
+    }
+
+    @Test
+    void deletesATokenByItsIdInAnyCase() {
+        JsonNode token = create(token("", AclGrants.NONE));
+
+        delete("token", accessor(token).toUpperCase(Locale.ROOT));
+
+        refused("ACL not found", () -> grant(secret(token)));
+    }
+
+    private String grant(String secret) {
+        try {
+            return test.text(ServerRequest.ACL_GRANT, "", "token=" + secret);
+        } catch (CompletionException e) {
+            throw (ApiException) e.getCause();
+        }
+    }
+
+    @Test
+    void whoMayNotManageTokensSeesNoSecretAndChangesNothing() {
+        policy("auditor", "acl = \"read\"");
+        String auditor = secret(create(token("", policies("auditor"))));
+
+        String seen =
+                test.text(
+                        "GET /v1/acl/token/",
+                        accessor(json(test.text("GET /v1/acl/token/self", "", "token=root"))),
+                        "token=" + auditor);
+
+        assertThat(seen).contains("hidden").doesNotContain("root");
+        assertThat(test.text("GET /v1/acl/tokens", "", "token=" + auditor))
+                .contains("hidden")
+                .doesNotContain("root", auditor);
+        assertThat(test.text("GET /v1/acl/tokens", "", "token=root")).contains(auditor);
+        assertThatThrownBy(
+                        () -> test.get(ServerRequest.ACL_SOURCE, "", "known=0", "token=" + auditor))
+                .hasMessageContaining("lacks permission 'acl:write'");
+        String create = "PUT /v1/acl/token";
+        refused(
+                "Permission denied: token with AccessorID '",
+                () -> CurrentToken.as(auditor, () -> test.write(create, "", Map.of())));
+        refused(
+                "Permission denied: anonymous token lacks permission 'acl:write'",
+                () -> test.write(create, "", Map.of()));
+    }
+
+    @Test
+    void tokensAreListedByOneThingThatTheyHave() {
+        JsonNode policy = policy("p", "");
+        JsonNode role = role("r", AclGrants.NONE);
+        create(token("with policy", policies("p")));
+        var service = List.of(new AclGrants.ServiceIdentity("web", List.of()));
+        create(token("with service", new AclGrants(List.of(), service, List.of(), List.of())));
+        var link = List.of(new Link(role.path("ID").asText(), ""));
+        create(new AclToken("", "", "with role", link, AclGrants.NONE, false, "", "", "", 0, 0));
+
+        assertThat(descriptions("policy=" + policy.path("ID").asText()))
+                .containsExactly("with policy");
+        assertThat(descriptions("role=" + link.getFirst().id())).containsExactly("with role");
+        assertThat(descriptions("servicename=web")).containsExactly("with service");
+        assertThat(descriptions("servicename=w")).isEmpty();
+        assertThat(descriptions("authmethod=kubernetes")).isEmpty();
+        assertThatThrownBy(() -> descriptions("servicename=web", "authmethod=a"))
+                .hasMessageContaining("can only filter by one of");
+    }
+
+    private List<String> descriptions(String... parameters) {
+        String[] all =
+                Stream.concat(Stream.of("token=root"), Stream.of(parameters))
+                        .toArray(String[]::new);
+        return json(test.text("GET /v1/acl/tokens", "", all)).findValuesAsText("Description");
+    }
+
+    @Test
+    void aBuiltinPolicyReadsEverythingAndStaysAsItIs() {
+        String name = "builtin/global-read-only";
+        String id = "00000000-0000-0000-0000-000000000002";
+        await().until(() -> test.text("GET /v1/acl/policy/", id, "token=root").contains(name));
+        JsonNode reader = create(token("", policies(name)));
+
+        for (Resource resource : Resource.values()) {
+            assertThat(rules(reader).allow(Right.read(resource, "a"))).as("%s", resource).isTrue();
+            assertThat(rules(reader).allow(Right.write(resource, "a"))).isFalse();
+        }
+        refused("Delete operation not permitted", () -> delete("policy", id));
+        refused("Changing the Rules", () -> policy(id, name, "acl = \"write\""));
+    }
+
+    @Test
+    void whatCannotBeIsRefused() {
+        AclToken reserved =
+                AclTables.newToken(
+                        "00000000-0000-0000-0000-000000000009", "", "", AclGrants.NONE, "");
+        String self = accessor(json(test.text("GET /v1/acl/token/self", "", "token=root")));
+        var nameless =
+                new AclGrants(
+                        List.of(),
+                        List.of(new AclGrants.ServiceIdentity("", List.of())),
+                        List.of(),
+                        List.of());
+
+        refused("Invalid Token: AccessorID: UUIDs with the prefix", () -> create(reserved));
+        refused(
+                "Service identity is missing the service name field on this token",
+                () -> create(token("", nameless)));
+        refused(
+                "Deletion of the request's authorization token is not permitted",
+                () -> delete("token", self));
+    }
+
+    @Test
+    void onlyTheLeaderSaysWhatATokenMayDo() {
+        var question = List.of(Map.of("Resource", "key", "Access", "read", "Segment", "a"));
+        String route = "POST /v1/internal/acl/authorize";
+        assertThat(write(route, "", question).findValuesAsText("Allow")).containsExactly("true");
+        test.consensus.depose();
+        refused("No cluster leader", () -> write(route, "", question));
+    }
+}

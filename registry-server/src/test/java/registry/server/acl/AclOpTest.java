@@ -1,0 +1,76 @@
+package registry.server.acl;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import registry.api.AclGrants;
+import registry.api.AclGrants.Link;
+import registry.api.AclPolicy;
+import registry.api.AclRole;
+import registry.api.AclToken;
+import registry.server.state.State;
+import registry.server.state.Tx;
+
+final class AclOpTest {
+    /** Servers of several versions apply the same commands. */
+    @Test
+    void hashesAndRowsAreThoseOfEarlierVersions() {
+        var tx = new Tx(State.empty(), 7, 1_000);
+        var policy = new AclPolicy("p1", "app", "<d>", "acl = \"read\"", List.of(), "", 0, 0);
+        var identities =
+                new AclGrants(
+                        List.of(new Link("", "app")),
+                        List.of(new AclGrants.ServiceIdentity("web", List.of("dc1"))),
+                        List.of(),
+                        List.of(new AclGrants.TemplatedPolicy("builtin/dns", null, List.of())));
+        var role = new AclRole("r1", "ops", "", identities, "", 0, 0);
+        var given = new AclGrants(List.of(new Link("p1", "")), List.of(), List.of(), List.of());
+        var token =
+                new AclToken(
+                        "a1",
+                        "s1",
+                        "t",
+                        List.of(new Link("", "ops")),
+                        given,
+                        false,
+                        "",
+                        "now",
+                        "",
+                        0,
+                        0);
+
+        assertThat(new AclOp.PutPolicy(policy, true).apply(tx))
+                .contains("\"Hash\":\"X3FvLADOeEL495BdAUG2lZk2SLgbvXcJ5ENZLhVPHMI=\"");
+        assertThat(new AclOp.PutRole(role, true).apply(tx))
+                .contains("\"Policies\":[{\"ID\":\"p1\",\"Name\":\"app\"}]")
+                .contains("\"Hash\":\"k6L3te/yBnHPIAo6HHFFa89LCBEiLPFuXUri0HBY590=\"");
+        assertThat(new AclOp.CreateToken(token, 5).apply(tx))
+                .isEqualTo(
+                        "{\"AccessorID\":\"a1\",\"SecretID\":\"s1\",\"Description\":\"t\",\"Roles\":[{\"ID\":\"r1\",\"Name\":\"ops\"}],"
+                                + "\"Policies\":[{\"ID\":\"p1\",\"Name\":\"app\"}],\"Local\":false,\"CreateTime\":\"now\","
+                                + "\"Hash\":\"aMrZSozVDA+dMygkF00M8yKi+efNmBdljmTZjpxnV7M=\",\"CreateIndex\":7,\"ModifyIndex\":7}");
+        StoredToken row = tx.get(AclTables.TOKENS, "a1");
+        assertThat(row.token().roles()).containsExactly(new Link("r1", ""));
+        assertThat(row.deadline()).isEqualTo(1_005);
+        assertThat(tx.indexes())
+                .isEqualTo(
+                        Map.of("acl", 7L, "acl-policies", 7L, "acl-roles", 7L, "acl-tokens", 7L));
+    }
+
+    /** The clocks of two datacenters may be hours apart. */
+    @Test
+    void copiesLiveAsLongAsTheirTokens() {
+        Instant there = Instant.now().plus(Duration.ofHours(5));
+        String end = there.plusSeconds(90).toString();
+        var token =
+                new AclToken("a1", "s1", "t", List.of(), AclGrants.NONE, false, end, "", "h", 1, 1);
+        var source = new AclSource("c", there, true, List.of(), List.of(), List.of(token));
+        assertThat(new AclCopies.Difference(State.empty(), source).op().tokens())
+                .extracting(AclOp.CreateToken::lifetimeMillis)
+                .containsExactly(90_000L);
+    }
+}

@@ -1,0 +1,37 @@
+package registry.server.acl;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.DefaultPolicy;
+import registry.server.acl.policy.Resource;
+import registry.server.acl.policy.Right;
+import registry.server.state.State;
+
+final class TokensTest {
+    @Test
+    void agentThatCannotBeTrustedHasTheRightsOfTheAnonymousToken() {
+        var tokens =
+                new Tokens(
+                        "dc1", DefaultPolicy.DENY, _ -> List.of(new Tokens.Claim("n1", "", false)));
+
+        assertThat(tokens.resolve(State.empty(), "announced").accessor())
+                .isEqualTo(Authorizer.ANONYMOUS);
+    }
+
+    /** As with Consul, where its agent has the rights of the anonymous token. */
+    @Test
+    void agentRegistersServicesWhileAllIsAllowed() {
+        Right register = Right.write(Resource.SERVICE, "web");
+
+        assertThat(agent(DefaultPolicy.ALLOW).allows(register)).isTrue();
+        assertThat(agent(DefaultPolicy.DENY).allows(register)).isFalse();
+    }
+
+    private static Authorizer agent(DefaultPolicy defaultPolicy) {
+        return new Tokens("dc1", defaultPolicy, _ -> List.of(new Tokens.Claim("n1", "", true)))
+                .resolve(State.empty(), "announced");
+    }
+}

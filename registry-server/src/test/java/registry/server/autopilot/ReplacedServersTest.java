@@ -1,0 +1,240 @@
+package registry.server.autopilot;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import registry.api.AutopilotConfig;
+import registry.server.autopilot.ServerFacts.BootstrapVote;
+import registry.server.leader.Members;
+import registry.server.leader.Members.State;
+import registry.server.raft.MemberChange;
+
+/**
+ * All three servers of a cluster are replaced, in simulated time. Whatever the order, there is a
+ * quorum after each step.
+ */
+class ReplacedServersTest {
+    private static final int GOSSIP_NOTICES = 4;
+    private static final int START = 2;
+    private static final int PATIENCE = 60;
+
+    private final Map<String, Integer> started = new TreeMap<>();
+    private final Map<String, Integer> ended = new TreeMap<>();
+    private final Set<String> voters = new TreeSet<>(List.of("a", "b", "c"));
+    private final Map<String, Integer> readySince = new TreeMap<>();
+    private final Set<String> learners = new TreeSet<>();
+    private String leader = "a";
+    private int leadsSince;
+    private int now;
+
+    /** How long a newcomer has to be stable, in seconds. */
+    private int stabilization;
+
+    private void start(String server) {
+        started.put(server, now);
+    }
+
+    private void end(String server) {
+        ended.put(server, now);
+        assertThat(voters.stream().filter(voter -> !ended.containsKey(voter)).count())
+                .as("quorum without %s at %s s: %s, ended %s", server, now, voters, ended)
+                .isGreaterThan(voters.size() / 2);
+    }
+
+    private boolean lives(String server) {
+        return !ended.containsKey(server);
+    }
+
+    /**
+     * A second passes, in which the leader makes the first {@code most} of the changes it wants.
+     */
+    private void tick(int most) {
+        now++;
+        if (!lives(leader)) {
+            leader = voters.stream().filter(this::lives).findFirst().orElseThrow();
+            leadsSince = now;
+            readySince.clear();
+            return;
+        }
+        learners.forEach(learner -> readySince.putIfAbsent(learner, now));
+        changes().stream().limit(most).forEach(this::make);
+    }
+
+    private List<MemberChange> changes() {
+        Set<String> answering = new HashSet<>();
+        Map<String, Duration> silent = new HashMap<>();
+        for (String voter : voters) {
+            if (lives(voter)) {
+                answering.add(voter);
+            } else {
+                int since = Math.max(leadsSince, ended.get(voter));
+                silent.put(voter, Duration.ofSeconds(now - since));
+            }
+        }
+        Map<String, Duration> ready = new HashMap<>();
+        readySince.forEach((learner, since) -> ready.put(learner, Duration.ofSeconds(now - since)));
+        ready.keySet().retainAll(learners);
+        List<Voters.Candidate> members = new ArrayList<>();
+        Set<String> all = new TreeSet<>(started.keySet());
+        all.addAll(List.of("a", "b", "c"));
+        for (String server : all) {
+            if (now >= started.getOrDefault(server, -START) + START) {
+                boolean failed = !lives(server) && now >= ended.get(server) + GOSSIP_NOTICES;
+                members.add(member(server, failed ? State.FAILED : State.ALIVE));
+            }
+        }
+        AutopilotConfig d = AutopilotConfig.DEFAULT;
+        var config =
+                new AutopilotConfig(
+                        true,
+                        d.lastContactThreshold(),
+                        250,
+                        0,
+                        Duration.ofSeconds(stabilization),
+                        "",
+                        false,
+                        "",
+                        0,
+                        0);
+        return new Voters(
+                        leader,
+                        voters,
+                        answering,
+                        Set.of(),
+                        silent,
+                        learners,
+                        ready,
+                        config,
+                        Duration.ofHours(72))
+                .next(members, "one", String::equals);
+    }
+
+    private static Voters.Candidate member(String name, State state) {
+        return new Voters.Candidate(
+                new Members.Peer(
+                        name,
+                        name,
+                        "127.0.0.1",
+                        true,
+                        8300,
+                        state,
+                        new TreeMap<>(),
+                        new TreeMap<>()),
+                new ServerFacts(name, "one", 3, BootstrapVote.NONE));
+    }
+
+    private void make(MemberChange change) {
+        String server = change.raftId();
+        switch (change) {
+            case MemberChange.AddLearner add -> learners.add(server);
+            case MemberChange.RemoveLearner remove -> learners.remove(server);
+            case MemberChange.AddVoter add -> {
+                learners.remove(server);
+                voters.add(server);
+            }
+            case MemberChange.RemoveVoter remove -> {
+                voters.remove(server);
+                assertThat(voters).hasSizeGreaterThanOrEqualTo(3);
+            }
+        }
+    }
+
+    private void pass(int seconds) {
+        for (int second = 0; second < seconds; second++) {
+            tick(9);
+        }
+    }
+
+    private void awaitVote(String... servers) {
+        int end = now + PATIENCE;
+        while (!voters.containsAll(List.of(servers))) {
+            assertThat(now).as("%s vote, not %s", voters, List.of(servers)).isLessThan(end);
+            tick(9);
+        }
+    }
+
+    private void awaitNewOnesAlone() {
+        int end = now + 15 + Math.max(10, stabilization);
+        while (!voters.equals(Set.of("d", "e", "f"))) {
+            assertThat(now).as("%s vote, ended are %s", voters, ended).isLessThan(end);
+            tick(9);
+        }
+    }
+
+    /**
+     * The old one ends as soon as the new one votes, in an order in which the leader goes first.
+     */
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1, 5, 9, 10, 11, 30})
+    void oneAfterTheOther(int stabilizationTime) {
+        stabilization = stabilizationTime;
+        for (String[] step : new String[][] {{"d", "a"}, {"e", "b"}, {"f", "c"}}) {
+            start(step[0]);
+            awaitVote(step[0]);
+            end(step[1]);
+        }
+        awaitNewOnesAlone();
+    }
+
+    /** The leader that gave the vote makes one change a second, and may not come to the next. */
+    @ParameterizedTest
+    @ValueSource(ints = {0, 10})
+    void theOldOneEndsBeforeTheNewOneVotes(int stabilizationTime) {
+        stabilization = stabilizationTime;
+        for (String[] step : new String[][] {{"d", "a"}, {"e", "b"}, {"f", "c"}}) {
+            end(step[1]);
+            start(step[0]);
+            while (!voters.contains(step[0])) {
+                tick(1);
+            }
+            while (voters.contains(step[1])) {
+                tick(1);
+            }
+        }
+        awaitNewOnesAlone();
+    }
+
+    /** Of five voters the last dead ones stay for long: those that remain may need them. */
+    @ParameterizedTest
+    @ValueSource(ints = {0, 10})
+    void twoAtOnce(int stabilizationTime) {
+        stabilization = stabilizationTime;
+        start("d");
+        start("e");
+        awaitVote("d", "e");
+        end("a");
+        end("b");
+        start("f");
+        awaitVote("f");
+        end("c");
+        pass(30);
+        assertThat(voters).hasSize(5).contains("c", "d", "e", "f");
+    }
+
+    /** Nobody takes the place of a server that is away for a while, although newer ones exist. */
+    @ParameterizedTest
+    @ValueSource(ints = {0, 10})
+    void aRebootCostsNoVote(int stabilizationTime) {
+        stabilization = stabilizationTime;
+        start("d");
+        start("e");
+        awaitVote("d", "e");
+        for (String server : List.of("c", "b", "a")) {
+            end(server);
+            pass(30);
+            ended.remove(server);
+            tick(9);
+            assertThat(voters).containsExactly("a", "b", "c", "d", "e");
+        }
+    }
+}

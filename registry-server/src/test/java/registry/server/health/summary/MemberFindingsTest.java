@@ -1,0 +1,98 @@
+package registry.server.health.summary;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
+
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.Judgement.Finding;
+import registry.server.TestServer.FakeMembers;
+import registry.server.acl.policy.Authorizer;
+import registry.server.leader.Members;
+import registry.server.leader.Members.State;
+
+class MemberFindingsTest {
+    /** The lifetimes are one year (the default of {@code registry tls}) and one day. */
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    2026-01-01T00:00:00Z/2027-01-01T00:00:00Z | 2026-12-01T23:59:59Z | 2026-12-02T00:00:00Z
+                    2026-12-01T00:00:00Z/2026-12-02T00:00:00Z | 2026-12-01T21:35:59Z | 2026-12-01T21:36:00Z
+                    """)
+    void reportsCertificateInLastTenthOfLifetimeUpTo30Days(
+            String valid, Instant before, Instant due) {
+        var members = new FakeMembers();
+        members.put("n1", "10.0.0.1", 0, State.ALIVE, "", Map.of(Members.AUTHORITY, valid));
+        assertThat(problems(members, before)).isEmpty();
+        assertThat(problems(members, due))
+                .singleElement()
+                .satisfies(problem -> {
+                    assertThat(problem.since()).isEqualTo(due);
+                    assertThat(problem.message()).startsWith("CA certificates on n1 exp");
+                });
+    }
+
+    @Test
+    void groupsNodesWithExpiringCertificates() {
+        var members = new FakeMembers();
+        String first = "2026-01-01T00:00:00Z/2026-12-30T12:00:00Z";
+        String second = "2026-01-01T00:00:00Z/2027-01-02T00:00:00Z";
+        members.put("n1", "10.0.0.1", 0, State.ALIVE, "", Map.of(Members.CERTIFICATE, second));
+        members.put("n2", "10.0.0.1", 0, State.ALIVE, "", Map.of(Members.CERTIFICATE, first));
+        members.put("n3", "10.0.0.1", 0, State.FAILED, "", Map.of(Members.CERTIFICATE, first));
+        members.put("n4", "10.0.0.1", 0, State.ALIVE, "", Map.of(Members.CERTIFICATE, "/"));
+        members.put("n5", "10.0.0.1", 0, State.ALIVE, "", Map.of());
+        assertThat(messagesAt(members, "2026-12-24T00:00:00Z"))
+                .containsExactly(
+                        "TLS certificates on n2 and n1 expire on 2026-12-30 at 12:00 UTC: replace the certificate files, then run \"registry reload\" on each node");
+        assertThat(problems(members, Instant.parse("2026-12-31T00:00:00Z")))
+                .extracting(problem -> problem.message().replaceFirst(": .*", ""), Finding::since)
+                .containsExactly(
+                        tuple(
+                                "TLS certificates on n2 have expired",
+                                Instant.parse("2026-12-30T12:00:00Z")),
+                        tuple(
+                                "TLS certificates on n1 expire on 2027-01-02 at 00:00 UTC",
+                                Instant.parse("2026-12-03T00:00:00Z")));
+    }
+
+    @Test
+    void groupsFailedRegistrationsByServiceAndReason() {
+        var members = new FakeMembers();
+        Map<String, String> web = Map.of(Members.REFUSED + "web", "permission denied");
+        members.put("n1", "10.0.0.1", 0, State.ALIVE, "", web);
+        members.put("n2", "10.0.0.1", 0, State.ALIVE, "", web);
+        members.put("n3", "10.0.0.1", 0, State.ALIVE, "", Map.of(Members.REFUSED, "no room"));
+        members.put("n4", "10.0.0.1", 0, State.FAILED, "", web);
+        members.put("n5", "10.0.0.1", 0, State.ALIVE, "", Map.of("another", "fact"));
+        assertThat(messagesAt(members, "2026-12-24T00:00:00Z"))
+                .containsExactly(
+                        "Failed to register service web on n1 and n2: permission denied",
+                        "Failed to register node n3: no room");
+    }
+
+    @Test
+    void reportsWarningsOfLiveAndFailedMembers() {
+        var members = new FakeMembers();
+        Map<String, String> full = Map.of(Members.WARNING + "disk", "the disk is full");
+        members.put("n1", "10.0.0.1", 0, State.ALIVE, "", full);
+        members.put("n2", "10.0.0.1", 0, State.FAILED, "", full);
+        members.put("n3", "10.0.0.1", 0, State.LEFT, "", full);
+        assertThat(messagesAt(members, "2026-12-24T00:00:00Z"))
+                .containsExactlyInAnyOrder("n1: the disk is full", "n2: the disk is full");
+    }
+
+    private static List<String> messagesAt(FakeMembers members, String now) {
+        return problems(members, Instant.parse(now)).stream().map(Finding::message).toList();
+    }
+
+    private static List<Finding> problems(FakeMembers members, Instant now) {
+        return MemberFindings.of(members.all(), Authorizer.ALLOW_ALL, now);
+    }
+}

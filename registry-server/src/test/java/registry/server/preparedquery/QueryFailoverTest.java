@@ -1,0 +1,113 @@
+package registry.server.preparedquery;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.ApiException;
+import registry.api.json.Json;
+import registry.server.TestServer;
+import registry.rpc.Answer;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+
+/** A server among four datacenters: one has the service, one has not, one is away. */
+class QueryFailoverTest {
+    @AutoClose private final TestServer here = new TestServer();
+    @AutoClose private final TestServer empty = new TestServer();
+    @AutoClose private final TestServer full = new TestServer();
+
+    private @Nullable ApiException missing;
+
+    private final ServerClient server =
+            new QueryFailover(
+                    here.server,
+                    () -> List.of("empty", "full", "away"),
+                    this::servers,
+                    () -> missing);
+
+    private ServerClient servers(String datacenter) {
+        return switch (datacenter) {
+            case "empty" -> empty.server;
+            case "full" -> full.server;
+            default -> new Away();
+        };
+    }
+
+    private static final class Away implements ServerClient {
+        @Override
+        public Answer read(ServerRequest request) {
+            throw new ApiException(ApiException.Kind.UNREACHABLE, "away");
+        }
+    }
+
+    private JsonNode run(String failover) throws InterruptedException {
+        full.register(
+                """
+                {"Node":"far","Address":"10.0.0.1","Service":{"Service":"web","Tags":["a"]}}\
+                """);
+        String query =
+                """
+                {"Name":"q","Service":{"Service":"web","Tags":["a"],"Failover":%s},"DNS":{"TTL":"7s"}}\
+                """
+                        .formatted(failover);
+        here.server.read(
+                ServerRequest.now("POST /v1/query", "", Map.of()).with(query.getBytes(UTF_8)));
+        ServerRequest execution = ServerRequest.now(ServerRequest.QUERY_EXECUTE, "q", Map.of());
+        return Json.tree(server.read(execution).body());
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "{\"NearestN\":2}                                   | 2 | 1",
+                "{\"NearestN\":1}                                   | 1 | 0",
+                "{\"NearestN\":1,\"Datacenters\":[\"empty\",\"full\"]} | 2 | 1",
+                "{\"Datacenters\":[\"unknown\",\"full\",\"empty\"]}    | 1 | 1",
+                "{\"Datacenters\":[\"away\",\"full\"]}                | 2 | 1",
+                "{\"Targets\":[{\"Datacenter\":\"full\"}]}            | 1 | 1",
+                "{}                                               | 0 | 0"
+            })
+    void datacentersAreAskedInTheirOrder(String failover, int asked, int found)
+            throws InterruptedException {
+        JsonNode answer = run(failover);
+        assertThat(answer.path("Failovers").asInt()).isEqualTo(asked);
+        assertThat(answer.path("Nodes")).hasSize(found);
+        assertThat(answer.path("DNS").path("TTL").asText()).isEqualTo("7s");
+        assertThat(answer.has("Query")).isFalse();
+    }
+
+    /** Consul answers with an empty list, which clients take for the truth. */
+    @Test
+    void withoutAnAnswerFromAllItIsNotSaidThatThereIsNoInstance() {
+        assertThatThrownBy(() -> run("{\"Datacenters\":[\"away\",\"empty\"]}")).hasMessage("away");
+    }
+
+    /** As just after the start. */
+    @Test
+    void aDatacenterThatWasNotFoundYetMayHaveAnInstance() {
+        missing = new ApiException(ApiException.Kind.NO_LEADER, "missing");
+        assertThatThrownBy(() -> run("{\"Datacenters\":[\"empty\",\"later\"]}"))
+                .hasMessage("missing");
+    }
+
+    @Test
+    void ownInstancesAreEnough() throws InterruptedException {
+        here.register(
+                """
+                {"Node":"near","Address":"10.0.0.2","Service":{"Service":"web","Tags":["a"]}}\
+                """);
+        JsonNode answer = run("{\"NearestN\":2}");
+        assertThat(answer.path("Failovers").asInt()).isZero();
+        assertThat(answer.at("/Nodes/0/Node/Node").asText()).isEqualTo("near");
+    }
+}
