@@ -7,7 +7,7 @@ import com.fasterxml.jackson.databind.annotation.JsonDeserialize;
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
-import registry.api.json.Unsigned;
+import registry.api.json.UnsignedLongJson;
 
 /**
  * A key and its value; {@code value} is null when empty, {@code flags} an unsigned 64-bit number.
@@ -16,7 +16,7 @@ import registry.api.json.Unsigned;
 public record KvPair(
         long lockIndex,
         String key,
-        @JsonDeserialize(using = Unsigned.Reader.class) long flags,
+        @JsonDeserialize(using = UnsignedLongJson.Reader.class) long flags,
         byte @Nullable [] value,
         @Nullable String session,
         long createIndex,
@@ -39,7 +39,7 @@ public record KvPair(
             out.writeNumberField("LockIndex", pair.lockIndex);
             out.writeStringField("Key", pair.key);
             out.writeFieldName("Flags");
-            Unsigned.write(pair.flags, out);
+            UnsignedLongJson.write(pair.flags, out);
             if (pair.value == null) {
                 out.writeNullField("Value");
             } else {

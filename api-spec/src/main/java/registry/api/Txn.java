@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
-import registry.api.json.Unsigned;
+import registry.api.json.UnsignedLongJson;
 
 /** Steps that are done all or none. Source: developer.hashicorp.com/consul/api-docs/txn */
 public record Txn(List<Op> ops) {
@@ -60,11 +60,11 @@ public record Txn(List<Op> ops) {
             String verb,
             String key,
             byte @Nullable [] value,
-            @JsonSerialize(using = Unsigned.Writer.class)
-                    @JsonDeserialize(using = Unsigned.Reader.class)
+            @JsonSerialize(using = UnsignedLongJson.Writer.class)
+                    @JsonDeserialize(using = UnsignedLongJson.Reader.class)
                     long flags,
-            @JsonSerialize(using = Unsigned.Writer.class)
-                    @JsonDeserialize(using = Unsigned.Reader.class)
+            @JsonSerialize(using = UnsignedLongJson.Writer.class)
+                    @JsonDeserialize(using = UnsignedLongJson.Reader.class)
                     long index,
             String session) {}
 

@@ -23,7 +23,7 @@ import registry.common.util.Sha256;
  * An archive of Consul's {@code snapshot save}: a gzipped tar of {@code meta.json}, {@code
  * state.bin} and their {@code SHA256SUMS}.
  */
-record ConsulArchive(Path file, Meta meta, long bytes) implements ConsulState {
+record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements ConsulState {
     static final String META = "meta.json";
     static final String STATE = "state.bin";
     static final String SUMS = "SHA256SUMS";
@@ -69,7 +69,7 @@ record ConsulArchive(Path file, Meta meta, long bytes) implements ConsulState {
             throw new IOException("the snapshot of Consul is damaged: " + e.getMessage(), e);
         }
         compare(new String(required(small, SUMS), StandardCharsets.UTF_8), sums);
-        return new ConsulArchive(file, Meta.of(required(small, META)), bytes.get());
+        return new ConsulArchive(file, SnapshotMeta.of(required(small, META)), bytes.get());
     }
 
     private static <T> T required(Map<String, T> found, String name) throws IOException {

@@ -25,10 +25,11 @@ import org.slf4j.LoggerFactory;
  * The data directory of a Consul server that has stopped: its newest good snapshot and the log
  * behind it. Nothing in it is changed.
  */
-record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, Meta meta) implements ConsulState {
+record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta meta)
+        implements ConsulState {
     private static final Logger log = LoggerFactory.getLogger(ConsulDataDir.class);
 
-    private record Snapshot(Path directory, Meta meta) {}
+    private record Snapshot(Path directory, SnapshotMeta meta) {}
 
     /** Whether a Consul server has left its state there. */
     static boolean isOne(Path directory) {
@@ -55,10 +56,12 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, Meta meta) imple
                             : "there is no " + logFile);
         }
         Snapshot snapshot = newestGood(raft.resolve("snapshots"));
-        Meta meta = snapshot == null ? Meta.NONE : snapshot.meta;
+        SnapshotMeta meta = snapshot == null ? SnapshotMeta.NONE : snapshot.meta;
         RaftEntry last = last(logFile);
         if (last != null && last.index() > meta.index()) {
-            meta = new Meta(1, meta.id(), last.index(), last.term(), meta.servers(), meta.json());
+            meta =
+                    new SnapshotMeta(
+                            1, meta.id(), last.index(), last.term(), meta.servers(), meta.json());
         }
         return new ConsulDataDir(logFile, snapshot, meta);
     }
@@ -83,7 +86,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, Meta meta) imple
                 for (Path entry : entries) {
                     Path meta = entry.resolve(ConsulArchive.META);
                     if (!entry.toString().endsWith(".tmp") && Files.exists(meta)) {
-                        all.add(new Snapshot(entry, Meta.of(Files.readAllBytes(meta))));
+                        all.add(new Snapshot(entry, SnapshotMeta.of(Files.readAllBytes(meta))));
                     }
                 }
             }

@@ -104,7 +104,7 @@ public final class ConsulExport {
                     String title = MessageType.title(type.ordinal());
                     lines.accept(ConsulState.line(title, Json.mapper().valueToTree(value)));
                 };
-        new ExportedRows(saved.state(), sink).write();
+        new SnapshotExporter(saved.state(), sink).write();
     }
 
     static void writeState(State state, OutputStream stream) throws IOException {
@@ -117,7 +117,7 @@ public final class ConsulExport {
                     out.packInt(type.ordinal());
                     pack(out, value);
                 };
-        new ExportedRows(state, sink).write();
+        new SnapshotExporter(state, sink).write();
         out.flush();
     }
 

@@ -14,6 +14,7 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.apache.commons.io.function.IOBiConsumer;
 import registry.api.HealthCheck;
+import registry.server.acl.AclTables;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.IndexKeys;
 import registry.server.fsm.Fsm;
@@ -25,14 +26,13 @@ import registry.server.snapshot.SnapshotArchive;
 import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
-import registry.server.acl.AclTables;
 
 /**
  * The state of a Consul, out of an archive of its {@code snapshot save} or out of the data
  * directory of a server that has stopped.
  */
 public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
-    Meta meta();
+    SnapshotMeta meta();
 
     /** Of the rows, as they lie in their file or, uncompressed, in the archive. */
     long bytes();
@@ -96,12 +96,13 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
     default Imported convert(String datacenter) throws IOException {
         refuseWithoutMemory(bytes(), Runtime.getRuntime().maxMemory());
         var left = new TreeMap<String, Integer>();
-        Meta meta = meta();
-        var imported = new ImportedRows(Math.max(1, meta.index()), datacenter, left);
+        SnapshotMeta meta = meta();
+        var imported = new SnapshotImporter(Math.max(1, meta.index()), datacenter, left);
         rows((type, value, bytes) -> imported.add(type, value));
         State start = imported.state();
         var replay =
-                new Replay(Fsm.after(start, start.index(), start.time(), imported.tokens()), left);
+                new RaftLogReplayer(
+                        Fsm.after(start, start.index(), start.time(), imported.tokens()), left);
         log(replay);
         State state = replay.state();
         Set<String> agents = new HashSet<>();

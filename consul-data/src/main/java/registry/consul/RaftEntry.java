@@ -43,7 +43,7 @@ record RaftEntry(long index, long term, int type, byte[] data, @Nullable Chunk c
     static RaftEntry of(byte[] value) throws IOException {
         JsonNode entry;
         try {
-            entry = Values.read(MessagePack.newDefaultUnpacker(value), false);
+            entry = MsgpackDecoder.read(MessagePack.newDefaultUnpacker(value), false);
         } catch (MessagePackException e) {
             throw new IOException("an entry of Consul's log is no MessagePack", e);
         }

@@ -23,7 +23,7 @@ final class StateFile {
         MessageUnpacker in = MessagePack.newDefaultUnpacker(stream);
         long from = 0;
         try {
-            JsonNode header = Values.read(in, false);
+            JsonNode header = MsgpackDecoder.read(in, false);
             if (!header.has("LastIndex")) {
                 throw new IOException(
                         "this is no snapshot of Consul, though it looks like one: its state does not begin with an"
@@ -35,7 +35,7 @@ final class StateFile {
                 boolean entry =
                         type == MessageType.KVS.ordinal()
                                 || type == MessageType.TOMBSTONE.ordinal();
-                JsonNode value = Values.read(in, entry);
+                JsonNode value = MsgpackDecoder.read(in, entry);
                 visitor.row(type, value, in.getTotalReadBytes() - from);
             }
         } catch (MessageInsufficientBufferException e) {

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.api.KvWrite;
 import registry.api.Session;
 import registry.server.TestServer;
-import registry.server.leader.Members;
+import registry.server.leader.MembershipView;
 
 /**
  * Imported nodes that had an agent are kept as they were for ten minutes, in which it may return.
@@ -32,8 +32,8 @@ class AwaitedNodeTest {
     private ConsulState.Imported twoAgents() throws Exception {
         Path file = dir.resolve("consul.snap");
         try (var old = new TestServer(dir.resolve("old"))) {
-            old.members.put("n1", "10.0.0.1", 8300, Members.State.ALIVE);
-            old.members.put("n2", "10.0.0.2", 0, Members.State.ALIVE, OLD_ID);
+            old.members.put("n1", "10.0.0.1", 8300, MembershipView.State.ALIVE);
+            old.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, OLD_ID);
             soon().until(() -> old.text("GET /v1/health/node/", "n2").contains("\"passing\""));
             old.register(
                     "{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Address\":\"10.0.0.2\",\"Service\":{\"ID\":\"web\",\"Service\":\"web\"}}");
@@ -50,15 +50,15 @@ class AwaitedNodeTest {
     /** Lets time pass, and the leader look at the members twice: at once, and for good. */
     private static void pass(TestServer test, Duration time, String newcomer) {
         test.nanos.addAndGet(time.toNanos());
-        test.members.put(newcomer, "10.0.1.1", 0, Members.State.ALIVE);
+        test.members.put(newcomer, "10.0.1.1", 0, MembershipView.State.ALIVE);
         soon().until(() -> test.text("GET /v1/health/node/", newcomer).contains("\"passing\""));
-        test.members.put(newcomer, "10.0.1.1", 0, Members.State.FAILED);
+        test.members.put(newcomer, "10.0.1.1", 0, MembershipView.State.FAILED);
         soon().until(() -> test.text("GET /v1/health/node/", newcomer).contains("\"critical\""));
     }
 
     private TestServer restored() throws Exception {
         var test = new TestServer(dir.resolve("new"));
-        test.members.put("n1", "10.0.0.1", 8300, Members.State.ALIVE);
+        test.members.put("n1", "10.0.0.1", 8300, MembershipView.State.ALIVE);
         soon().until(() -> test.text("GET /v1/health/node/", "n1").contains("\"passing\""));
         ConsulFiles.restore(test, twoAgents());
         pass(test, Duration.ZERO, "a");
@@ -83,7 +83,7 @@ class AwaitedNodeTest {
     @Test
     void itsAgentMayReturnUnderANewId() throws Exception {
         try (TestServer test = restored()) {
-            test.members.put("n2", "10.0.0.2", 0, Members.State.ALIVE, NEW_ID);
+            test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, NEW_ID);
             soon().until(() -> test.text("GET /v1/catalog/node/", "n2").contains(NEW_ID));
             pass(test, Duration.ofMinutes(11), "b");
             assertThat(test.text("GET /v1/health/node/", "n2")).contains("\"passing\"");

@@ -13,7 +13,7 @@ import java.nio.file.Path;
 import java.util.zip.GZIPInputStream;
 import registry.api.json.Json;
 import registry.server.TestServer;
-import registry.server.snapshot.Restore;
+import registry.server.snapshot.RestoreUploader;
 import registry.server.snapshot.SnapshotEndpoint;
 
 /** What a real Consul 1.9.8 has left behind, for tests; see the README beside the files. */
@@ -88,7 +88,7 @@ final class ConsulFiles {
         var out = new ByteArrayOutputStream();
         try {
             imported.writeTo(out);
-            new Restore(test.server).run(new ByteArrayInputStream(out.toByteArray()));
+            new RestoreUploader(test.server).run(new ByteArrayInputStream(out.toByteArray()));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

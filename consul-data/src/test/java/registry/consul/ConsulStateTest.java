@@ -24,10 +24,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.json.Json;
+import registry.rpc.TokenContext;
 import registry.server.TestServer;
 import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
-import registry.rpc.CurrentToken;
 
 /** What a real Consul has left behind is read, and answers here are those that it gave. */
 class ConsulStateTest {
@@ -97,7 +97,7 @@ class ConsulStateTest {
                         .ignoreExceptions()
                         .until(() -> !test.text("GET /v1/acl/tokens", "", "token=root").isEmpty());
                 ConsulState.Imported imported = ConsulFiles.convert(from);
-                CurrentToken.as(
+                TokenContext.as(
                         "root",
                         () -> {
                             ConsulFiles.restore(test, imported);

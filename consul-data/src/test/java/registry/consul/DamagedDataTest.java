@@ -75,7 +75,7 @@ class DamagedDataTest {
                                     round,
                                     () -> {
                                         var rows =
-                                                new ImportedRows(
+                                                new SnapshotImporter(
                                                         1, "dc1", new TreeMap<String, Integer>());
                                         StateFile.read(
                                                 new ByteArrayInputStream(damaged),

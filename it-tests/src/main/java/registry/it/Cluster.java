@@ -203,7 +203,7 @@ public final class Cluster implements AutoCloseable {
             List<String> seeds,
             boolean founds)
             throws IOException {
-        LauncherProcess.Setup setup = setup(name, address, server).token(plan.token);
+        AgentProcess.Setup setup = setup(name, address, server).token(plan.token);
         if (founds) {
             setup.with("bootstrap_expect", plan.servers);
         }
@@ -212,20 +212,21 @@ public final class Cluster implements AutoCloseable {
         }
         plan.config.forEach(setup::with);
         plan.environment.forEach(setup::environment);
-        WallClock clock = plan.clocks ? WallClock.open().orElse(null) : null;
+        FakeWallClock clock = plan.clocks ? FakeWallClock.open().orElse(null) : null;
         if (clock != null) {
             clock.environment().forEach(setup::environment);
         }
-        PowerCut disk = plan.diskMebibytes > 0 ? PowerCut.ofMebibytes(plan.diskMebibytes) : null;
+        CrashableDisk disk =
+                plan.diskMebibytes > 0 ? CrashableDisk.ofMebibytes(plan.diskMebibytes) : null;
         if (disk != null) {
             setup.dataDir(disk.folder().resolve("data"));
         }
         return place(setup, name, address, server, 0, disk, clock);
     }
 
-    private static LauncherProcess.Setup setup(String name, String address, boolean server) {
-        LauncherProcess.Setup setup =
-                LauncherProcess.agent()
+    private static AgentProcess.Setup setup(String name, String address, boolean server) {
+        AgentProcess.Setup setup =
+                AgentProcess.agent()
                         .with("node_name", name)
                         .with("bind_addr", address)
                         .with("server", server)
@@ -235,13 +236,13 @@ public final class Cluster implements AutoCloseable {
 
     /** Creates the node on its host, with {@code portOffset} added to its HTTP and DNS ports. */
     private Node place(
-            LauncherProcess.Setup setup,
+            AgentProcess.Setup setup,
             String name,
             String address,
             boolean server,
             int portOffset,
-            @Nullable PowerCut disk,
-            @Nullable WallClock clock)
+            @Nullable CrashableDisk disk,
+            @Nullable FakeWallClock clock)
             throws IOException {
         int http = HTTP + portOffset;
         int dns = DNS + portOffset;
@@ -251,7 +252,7 @@ public final class Cluster implements AutoCloseable {
             return new Node(
                     name, address, server, dns, setup.prepare(), List.of(), null, disk, clock);
         }
-        var door = new Door(network.file(address), http);
+        var door = new NamespaceSockets(network.file(address), http);
         List<String> entry = network.entry(address);
         setup.behind(entry).reachedAt("127.0.0.1", door.outsidePort());
         return new Node(name, address, server, dns, setup.prepare(), entry, door, disk, clock);
@@ -282,7 +283,7 @@ public final class Cluster implements AutoCloseable {
      */
     public Node prepareGuest(String name, String address, Map<String, ?> config) {
         boolean server = Boolean.TRUE.equals(config.get("server"));
-        LauncherProcess.Setup setup = setup(name, address, server);
+        AgentProcess.Setup setup = setup(name, address, server);
         config.forEach(setup::with);
         int portOffset = 1 + preparedGuests++ % (DNS - HTTP - 1);
         try {

@@ -49,7 +49,7 @@ final class DelayLine implements AutoCloseable {
                                         other))
                         .redirectError(Redirect.INHERIT)
                         .start();
-        Watchdog.kill(process);
+        CleanupReaper.kill(process);
         var line = new DelayLine(process);
         var said = new BufferedReader(new InputStreamReader(process.getInputStream(), UTF_8));
         if (!"ready".equals(said.readLine())) {

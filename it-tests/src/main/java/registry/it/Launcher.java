@@ -60,7 +60,7 @@ public final class Launcher {
                         .redirectOutput(log.toFile());
         forgetConsulVariables(builder);
         Process process = builder.start();
-        Watchdog.kill(process);
+        CleanupReaper.kill(process);
         return process;
     }
 

@@ -15,7 +15,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  * own network. What goes from one node to another may be lost, in part or all of it, in one
  * direction or both, and all of a node may be late. The names of namespaces hold the JVM's process
  * id and its start, so that what a killed JVM left behind is known for stale, should the {@link
- * Watchdog} be killed too.
+ * CleanupReaper} be killed too.
  */
 final class Network implements AutoCloseable {
     private static final String NAME = "registry-it";
@@ -93,8 +93,10 @@ final class Network implements AutoCloseable {
      */
     Network(int size) throws IOException {
         long pid = ProcessHandle.current().pid();
-        name = "%s-%d-%s-%d-".formatted(NAME, pid, Watchdog.began(pid), COUNT.incrementAndGet());
-        Watchdog.undo(SWEEP.strip() + "; sweep " + name);
+        name =
+                "%s-%d-%s-%d-"
+                        .formatted(NAME, pid, CleanupReaper.began(pid), COUNT.incrementAndGet());
+        CleanupReaper.undo(SWEEP.strip() + "; sweep " + name);
         var script = new StringBuilder(SWEEP_STALE + "set -e\n");
         script.append("ip netns add HUB\nip -n HUB link add br0 type bridge\n");
         script.append("ip -n HUB link set br0 up\n");

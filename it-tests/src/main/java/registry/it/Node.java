@@ -22,22 +22,22 @@ public final class Node {
     private final String address;
     private final boolean server;
     private final int dnsPort;
-    private final LauncherProcess agent;
+    private final AgentProcess agent;
     private final List<String> entry;
-    private final @Nullable Door door;
-    private final @Nullable PowerCut disk;
-    private final @Nullable WallClock clock;
+    private final @Nullable NamespaceSockets door;
+    private final @Nullable CrashableDisk disk;
+    private final @Nullable FakeWallClock clock;
 
     Node(
             String name,
             String address,
             boolean server,
             int dnsPort,
-            LauncherProcess agent,
+            AgentProcess agent,
             List<String> entry,
-            @Nullable Door door,
-            @Nullable PowerCut disk,
-            @Nullable WallClock clock) {
+            @Nullable NamespaceSockets door,
+            @Nullable CrashableDisk disk,
+            @Nullable FakeWallClock clock) {
         this.name = name;
         this.address = address;
         this.server = server;
@@ -73,7 +73,7 @@ public final class Node {
     }
 
     /** The process, its log, its figures. */
-    public LauncherProcess agent() {
+    public AgentProcess agent() {
         return agent;
     }
 
@@ -240,7 +240,7 @@ public final class Node {
         return disk().folder().resolve("filler");
     }
 
-    PowerCut disk() {
+    CrashableDisk disk() {
         if (disk == null) {
             throw new IllegalStateException("start the cluster with disks(mebibytes) for this");
         }

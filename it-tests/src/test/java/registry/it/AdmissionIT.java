@@ -21,9 +21,9 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import registry.api.json.Json;
-import registry.common.util.Bytes;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
+import registry.common.util.ByteArrays;
 
 /**
  * Runs each recipe and migration step of {@code docs/tls.md} on a real server. Peers without the
@@ -98,11 +98,11 @@ final class AdmissionIT {
     @MethodSource("recipes")
     void peersGetTheAccessThatTheLogReports(Recipe recipe) throws Exception {
         int[] ports = Ports.free(5);
-        try (LauncherProcess server =
+        try (AgentProcess server =
                         configure(recipe.server, certificates.agent(), certificates.agentKey())
                                 .ports(ports)
                                 .start();
-                LauncherProcess client =
+                AgentProcess client =
                         configure(recipe.client, certificates.cli(), certificates.cliKey())
                                 .with("node_name", "c1")
                                 .with("server", false)
@@ -134,8 +134,8 @@ final class AdmissionIT {
         }
     }
 
-    private static LauncherProcess.Setup configure(String settings, Path certificate, Path key) {
-        LauncherProcess.Setup setup = LauncherProcess.agent().with("encrypt", KEY);
+    private static AgentProcess.Setup configure(String settings, Path certificate, Path key) {
+        AgentProcess.Setup setup = AgentProcess.agent().with("encrypt", KEY);
         for (String setting : settings.split(" ")) {
             switch (setting) {
                 case "" -> {}
@@ -163,8 +163,7 @@ final class AdmissionIT {
                 .createSocket("127.0.0.1", port);
     }
 
-    private static String access(LauncherProcess server, Callable<Socket> connect)
-            throws Exception {
+    private static String access(AgentProcess server, Callable<Socket> connect) throws Exception {
         String cluster =
                 Json.tree(server.client().get("/v1/agent/self", TIMEOUT).body())
                         .at("/Stats/raft/cluster_id")
@@ -182,7 +181,7 @@ final class AdmissionIT {
             socket.setSoTimeout((int) TIMEOUT.toMillis());
             socket.getOutputStream()
                     .write(
-                            Bytes.of(
+                            ByteArrays.of(
                                     "RGST".getBytes(UTF_8),
                                     (byte) 1,
                                     protocol,

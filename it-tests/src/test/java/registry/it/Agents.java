@@ -7,16 +7,16 @@ import org.junit.jupiter.api.extension.ParameterResolver;
 import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 
 /**
- * Hands tests that ask for a {@link LauncherProcess} one plain agent that all of them share: they
- * use names of their own and leave it running. When such a test fails, the end of the agent's log
- * is printed.
+ * Hands tests that ask for a {@link AgentProcess} one plain agent that all of them share: they use
+ * names of their own and leave it running. When such a test fails, the end of the agent's log is
+ * printed.
  */
 final class Agents implements ParameterResolver, TestExecutionExceptionHandler {
-    private static @Nullable LauncherProcess agent;
+    private static @Nullable AgentProcess agent;
 
     @Override
     public boolean supportsParameter(ParameterContext parameter, ExtensionContext context) {
-        return parameter.getParameter().getType() == LauncherProcess.class;
+        return parameter.getParameter().getType() == AgentProcess.class;
     }
 
     @Override
@@ -32,10 +32,10 @@ final class Agents implements ParameterResolver, TestExecutionExceptionHandler {
     }
 
     /** Lives as long as this JVM; a store of JUnit's ends with each class that Maven runs. */
-    private static synchronized LauncherProcess shared() {
-        LauncherProcess shared = agent;
+    private static synchronized AgentProcess shared() {
+        AgentProcess shared = agent;
         if (shared == null) {
-            shared = LauncherProcess.agent().with("enable_script_checks", true).start();
+            shared = AgentProcess.agent().with("enable_script_checks", true).start();
             Runtime.getRuntime().addShutdownHook(new Thread(shared::close));
             agent = shared;
         }

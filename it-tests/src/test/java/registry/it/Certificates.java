@@ -32,7 +32,7 @@ public record Certificates(Path ca, Path agent, Path agentKey, Path cli, Path cl
     }
 
     /** Has an agent ask clients for a certificate of the authority. */
-    LauncherProcess.Setup addTo(LauncherProcess.Setup setup) {
+    AgentProcess.Setup addTo(AgentProcess.Setup setup) {
         return setup.with("ca_file", ca.toString())
                 .with("cert_file", agent.toString())
                 .with("key_file", agentKey.toString())

@@ -14,7 +14,7 @@ final class CheckHistoryIT {
 
     @Test
     void survivesACrash() throws Exception {
-        try (LauncherProcess agent = LauncherProcess.agent().start()) {
+        try (AgentProcess agent = AgentProcess.agent().start()) {
             put(
                     agent,
                     "/v1/agent/check/register",
@@ -40,7 +40,7 @@ final class CheckHistoryIT {
         }
     }
 
-    private static void put(LauncherProcess agent, String path, String body) throws Exception {
+    private static void put(AgentProcess agent, String path, String body) throws Exception {
         var answer = agent.client().put(path, body.getBytes(StandardCharsets.UTF_8), PATIENCE);
         assertThat(answer.status()).as(answer.text()).isEqualTo(200);
     }

@@ -40,7 +40,7 @@ final class ConfigurationIT {
         int[] ports = Ports.free(6);
         Path second = Files.createFile(folder.resolve("second.json"));
         var setup =
-                LauncherProcess.agent()
+                AgentProcess.agent()
                         .ports(ports[0], ports[1], ports[2], ports[3], ports[4])
                         .without("bootstrap_expect")
                         .without("client_addr")
@@ -77,7 +77,7 @@ final class ConfigurationIT {
                                         "grpc", -1,
                                         "grpc_tls", -1))
                         .arguments("-config-file", second.toString());
-        try (LauncherProcess agent = setup.start()) {
+        try (AgentProcess agent = setup.start()) {
             assertThat(agent.log())
                     .containsOnlyOnce("HTTPS has no certificate")
                     .containsOnlyOnce("connect has no effect");
@@ -103,7 +103,7 @@ final class ConfigurationIT {
         assumeTrue(hasIpv6(), "this host has no IPv6");
         int[] ports = Ports.free(5);
         var setup =
-                LauncherProcess.agent()
+                AgentProcess.agent()
                         .ports(ports)
                         .reachedAt("[::1]", ports[0])
                         .with("bind_addr", "::1")
@@ -121,7 +121,7 @@ final class ConfigurationIT {
                                                         "[::1]:" + ports[0],
                                                         "interval",
                                                         "1s"))));
-        try (LauncherProcess agent = setup.start()) {
+        try (AgentProcess agent = setup.start()) {
             assertThat(get(agent, "/v1/status/leader")).contains("\"[::1]:" + ports[3] + "\"");
             await().atMost(PATIENCE)
                     .untilAsserted(() ->
@@ -138,7 +138,7 @@ final class ConfigurationIT {
         }
     }
 
-    private static String get(LauncherProcess agent, String path) throws Exception {
+    private static String get(AgentProcess agent, String path) throws Exception {
         return agent.client().get(path, PATIENCE).text();
     }
 }

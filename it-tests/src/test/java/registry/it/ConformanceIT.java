@@ -180,7 +180,7 @@ final class ConformanceIT {
         // The comparison takes any two ports of this range for equal.
         int[] ports = Ports.freeBetween(28_000, 29_999, 11);
         var setup =
-                LauncherProcess.agent()
+                AgentProcess.agent()
                         .with("node_id", "11111111-2222-3333-4444-555555555501")
                         .with("datacenter", "dc1")
                         .with("disable_update_check", true)
@@ -194,7 +194,7 @@ final class ConformanceIT {
                         .with("enable_script_checks", true)
                         .with("check_update_interval", "0s")
                         .ports(Arrays.copyOf(ports, 5));
-        LauncherProcess.Setup other = strict(Arrays.copyOfRange(ports, 6, 11));
+        AgentProcess.Setup other = strict(Arrays.copyOfRange(ports, 6, 11));
         Path socket = folder.resolve("s");
         Map<String, String> variables =
                 Map.of(
@@ -220,8 +220,8 @@ final class ConformanceIT {
                     .without("bootstrap_expect")
                     .with("retry_join", List.of("127.0.0.1:" + ports[8]));
         }
-        try (LauncherProcess second = other.start();
-                LauncherProcess agent = setup.start()) {
+        try (AgentProcess second = other.start();
+                AgentProcess agent = setup.start()) {
             String said =
                     python(
                             folder,
@@ -255,20 +255,20 @@ final class ConformanceIT {
     /** Makes the calls to agents that have the names and addresses of the captured ones. */
     private static void replayAcrossDatacenters(Path folder, Path consul, Path answers)
             throws Exception {
-        var agents = new ArrayList<LauncherProcess>();
+        var agents = new ArrayList<AgentProcess>();
         try {
             DATACENTERS.forEach((name, address) -> agents.add(agent(name, address)));
-            agents.forEach(LauncherProcess::spawn);
-            agents.forEach(LauncherProcess::awaitReady);
+            agents.forEach(AgentProcess::spawn);
+            agents.forEach(AgentProcess::awaitReady);
             var arguments = new ArrayList<>(List.of(consul.toString(), answers.toString()));
             arguments.addAll(Via.WAN.groups());
             python(folder, Map.of(), 0, "datacenters.py", arguments.toArray(String[]::new));
         } finally {
-            agents.forEach(LauncherProcess::close);
+            agents.forEach(AgentProcess::close);
         }
     }
 
-    private static LauncherProcess agent(String name, String address) {
+    private static AgentProcess agent(String name, String address) {
         String datacenter = name.substring(0, 3);
         boolean isServer = name.charAt(4) == 's';
         List<String> near =
@@ -277,7 +277,7 @@ final class ConformanceIT {
                         .map(DATACENTERS::get)
                         .toList();
         var setup =
-                LauncherProcess.agent()
+                AgentProcess.agent()
                         .reachedAt(address, 37_500)
                         .ports(37_500, 37_600, 37_301, 37_300, 37_302)
                         .with("node_name", name)
@@ -312,8 +312,8 @@ final class ConformanceIT {
     }
 
     /** With access control, for the calls that are about it. */
-    private static LauncherProcess.Setup strict(int[] ports) {
-        return LauncherProcess.agent()
+    private static AgentProcess.Setup strict(int[] ports) {
+        return AgentProcess.agent()
                 .with("node_name", "n1acl")
                 .with("node_id", "11111111-2222-3333-4444-555555555502")
                 .denyByDefault("initial_management", "root")
@@ -423,7 +423,7 @@ final class ConformanceIT {
                         .redirectOutput(output.toFile());
         builder.environment().putAll(variables);
         Process process = builder.start();
-        Watchdog.kill(process);
+        CleanupReaper.kill(process);
         int exit = Launcher.exitOf(process, PATIENCE);
         String text = Files.readString(output, StandardCharsets.UTF_8);
         assertThat(exit).as("%s\n%s", command, text).isBetween(0, worst);

@@ -23,14 +23,14 @@ final class ConsulDataIT {
 
     @TempDir private Path dir;
 
-    private static int keys(LauncherProcess agent) throws Exception {
+    private static int keys(AgentProcess agent) throws Exception {
         JsonNode keys = JSON.readTree(agent.client().get("/v1/kv/?keys", PATIENCE).body());
         return keys.size();
     }
 
     @Test
     void aSnapshotOfConsulIsRestoredAndWrittenAgain() throws Exception {
-        try (LauncherProcess agent = LauncherProcess.agent().with("node_name", "new").start()) {
+        try (AgentProcess agent = AgentProcess.agent().with("node_name", "new").start()) {
             String http = agent.http();
             agent.client().put("/v1/kv/a", new byte[] {1}, PATIENCE);
             byte[] whole = Files.readAllBytes(FILES.resolve("plain.snap"));
@@ -84,7 +84,7 @@ final class ConsulDataIT {
     void theFirstStartOnADataDirectoryTakesOverWhatIsThere() throws Exception {
         Path data = dataDir("plain");
         byte[] log = Files.readAllBytes(data.resolve("raft/raft.db"));
-        try (LauncherProcess agent = LauncherProcess.agent().dataDir(data).start()) {
+        try (AgentProcess agent = AgentProcess.agent().dataDir(data).start()) {
             assertThat(keys(agent)).isEqualTo(308);
             assertThat(agent.client().get("/v1/agent/self", PATIENCE).text())
                     .contains("88ada96b-d328-722c-275e-3544b50d6acf");
@@ -103,8 +103,8 @@ final class ConsulDataIT {
     @Test
     void tokensOfConsulAreValidFromTheFirstStartOn() throws Exception {
         Map<String, Object> acl = Map.of("enabled", true, "default_policy", "deny");
-        try (LauncherProcess agent =
-                LauncherProcess.agent()
+        try (AgentProcess agent =
+                AgentProcess.agent()
                         .dataDir(dataDir("acl"))
                         .with("acl", acl)
                         .token("11111111-2222-4333-8444-555555555555")
@@ -123,7 +123,7 @@ final class ConsulDataIT {
     void aServerDoesNotStartEmptyInThePlaceOfAStateThatItCanNotRead() throws Exception {
         Path data = dataDir("plain");
         Files.write(data.resolve("raft/raft.db"), new byte[8192]);
-        try (LauncherProcess agent = LauncherProcess.agent().dataDir(data).prepare()) {
+        try (AgentProcess agent = AgentProcess.agent().dataDir(data).prepare()) {
             assertThat(Launcher.exitOf(agent.spawn(), PATIENCE)).isEqualTo(1);
             assertThat(agent.log())
                     .contains("can't be taken over")
@@ -135,8 +135,8 @@ final class ConsulDataIT {
     @Test
     void oneOfSeveralServersSaysHowTheStateIsTakenOver() throws Exception {
         Path data = dataDir("plain");
-        try (LauncherProcess agent =
-                LauncherProcess.agent().dataDir(data).with("bootstrap_expect", 3).prepare()) {
+        try (AgentProcess agent =
+                AgentProcess.agent().dataDir(data).with("bootstrap_expect", 3).prepare()) {
             agent.spawn();
             Awaitility.await()
                     .atMost(PATIENCE)

@@ -227,7 +227,7 @@ final class DamagedDatabaseIT {
     /** What it says can be done as it is said. */
     @Test
     void aSingleServerSaysWhichCommandsBringItBack(@TempDir Path dir) throws Exception {
-        try (LauncherProcess agent = LauncherProcess.agent().dataDir(dir.resolve("data")).start()) {
+        try (AgentProcess agent = AgentProcess.agent().dataDir(dir.resolve("data")).start()) {
             for (int i = 0; i < 10; i++) {
                 agent.client().put("/v1/kv/key" + i, new byte[50_000], ASK);
             }

@@ -26,8 +26,8 @@ final class DatacentersIT {
     private static final int[] SECOND = Ports.free(5);
 
     @TempDir private static Path folder;
-    private static LauncherProcess here;
-    private static LauncherProcess there;
+    private static AgentProcess here;
+    private static AgentProcess there;
 
     @BeforeAll
     static void start() {
@@ -42,10 +42,10 @@ final class DatacentersIT {
                 .until(() -> get(here, "/v1/catalog/datacenters").equals("[\"dc1\",\"dc2\"]"));
     }
 
-    private static LauncherProcess prepare(String datacenter, int[] ports, int[] others) {
+    private static AgentProcess prepare(String datacenter, int[] ports, int[] others) {
         Certificates.create(folder, "cert create -server -dc=" + datacenter);
         String certificate = folder.resolve(datacenter + "-server-consul-0").toString();
-        return LauncherProcess.agent()
+        return AgentProcess.agent()
                 .ports(ports)
                 .with("datacenter", datacenter)
                 .with("node_name", datacenter + "-s1")
@@ -67,12 +67,12 @@ final class DatacentersIT {
         there.close();
     }
 
-    private static Answer send(LauncherProcess agent, String method, String path, String body)
+    private static Answer send(AgentProcess agent, String method, String path, String body)
             throws IOException, InterruptedException {
         return agent.client().send(method, path, body.getBytes(UTF_8), PATIENCE);
     }
 
-    private static String get(LauncherProcess agent, String path)
+    private static String get(AgentProcess agent, String path)
             throws IOException, InterruptedException {
         return send(agent, "GET", path, "").text();
     }
@@ -143,7 +143,7 @@ final class DatacentersIT {
         }
     }
 
-    private static String uncheckedGet(LauncherProcess agent, String path) {
+    private static String uncheckedGet(AgentProcess agent, String path) {
         try {
             return get(agent, path);
         } catch (IOException | InterruptedException e) {
@@ -176,9 +176,8 @@ final class DatacentersIT {
         }
     }
 
-    private static LauncherProcess sealed(
-            String datacenter, String key, int[] ports, int[] others) {
-        return LauncherProcess.agent()
+    private static AgentProcess sealed(String datacenter, String key, int[] ports, int[] others) {
+        return AgentProcess.agent()
                 .ports(ports)
                 .with("datacenter", datacenter)
                 .with("node_name", datacenter + "-s1")

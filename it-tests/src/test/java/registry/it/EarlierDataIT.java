@@ -74,7 +74,7 @@ final class EarlierDataIT {
         }
     }
 
-    private static JsonNode now(LauncherProcess agent, String path) throws Exception {
+    private static JsonNode now(AgentProcess agent, String path) throws Exception {
         return JSON.readTree(agent.client().get("/v1/" + path, PATIENCE).body());
     }
 
@@ -109,8 +109,8 @@ final class EarlierDataIT {
     @CsvSource("0.9.0, old-server, 11111111-1111-1111-1111-111111111111")
     void serverKeepsItsState(String version, String name, String id) throws Exception {
         Path data = unpack(version, "server");
-        try (LauncherProcess agent =
-                LauncherProcess.agent()
+        try (AgentProcess agent =
+                AgentProcess.agent()
                         .with("node_name", name)
                         .with("node_id", id)
                         .with("acl", Map.of("enabled", true, "tokens", Map.of("default", TOKEN)))
@@ -133,9 +133,9 @@ final class EarlierDataIT {
     void clientAgentKeepsItsServicesAndChecks() throws Exception {
         Path data = unpack("0.9.0", "client");
         int[] ports = Ports.free(5);
-        try (LauncherProcess server = LauncherProcess.agent().ports(ports).start();
-                LauncherProcess client =
-                        LauncherProcess.agent()
+        try (AgentProcess server = AgentProcess.agent().ports(ports).start();
+                AgentProcess client =
+                        AgentProcess.agent()
                                 .with("node_name", "old-client")
                                 .with("node_id", "22222222-2222-2222-2222-222222222222")
                                 .with("server", false)

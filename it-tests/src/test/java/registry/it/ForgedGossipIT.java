@@ -14,7 +14,7 @@ import java.util.Map;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 
 /** Sends forged gossip records to real agents. Gossip alone must not redirect or stop requests. */
 final class ForgedGossipIT {
@@ -30,9 +30,9 @@ final class ForgedGossipIT {
     void forgedServerRecordsDoNotCutOffClientAgent() throws Exception {
         int[] serverPorts = Ports.free(5);
         int[] clientPorts = Ports.free(5);
-        try (LauncherProcess server = LauncherProcess.agent().ports(serverPorts).start();
-                LauncherProcess client =
-                        LauncherProcess.agent()
+        try (AgentProcess server = AgentProcess.agent().ports(serverPorts).start();
+                AgentProcess client =
+                        AgentProcess.agent()
                                 .ports(clientPorts)
                                 .with("node_name", "c1")
                                 .with("server", false)
@@ -89,11 +89,11 @@ final class ForgedGossipIT {
         }
     }
 
-    private static boolean writes(LauncherProcess agent) throws Exception {
+    private static boolean writes(AgentProcess agent) throws Exception {
         return agent.client().put("/v1/kv/" + UUID.randomUUID(), new byte[1], TIMEOUT).isOk();
     }
 
-    private static JsonNode get(LauncherProcess agent, String path) throws Exception {
+    private static JsonNode get(AgentProcess agent, String path) throws Exception {
         return Json.tree(agent.client().get(path, TIMEOUT).body());
     }
 
@@ -140,7 +140,7 @@ final class ForgedGossipIT {
 
     private static Socket send(List<Map<String, Object>> records, int port) throws IOException {
         byte[] message =
-                Bytes.of(
+                ByteArrays.of(
                         1L,
                         1L,
                         Json.write(Map.of("Members", records, "Ask", false, "UpMillis", 0)));
@@ -148,7 +148,7 @@ final class ForgedGossipIT {
         byte[] ownAddress = {4, 127, 0, 0, 1, 0, 8};
         socket.getOutputStream()
                 .write(
-                        Bytes.of(
+                        ByteArrays.of(
                                 "bela".getBytes(UTF_8),
                                 JGROUPS_VERSION,
                                 (short) ownAddress.length,

@@ -65,7 +65,7 @@ final class FuzzIT {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
         var judge = new Judge(refusals());
-        try (LauncherProcess agent = LauncherProcess.agent().with("node_name", "keeper").start()) {
+        try (AgentProcess agent = AgentProcess.agent().with("node_name", "keeper").start()) {
             List<Socket> slow = openSlowSenders(agent);
             keep(agent);
             // The first fifth warms up: code and buffers that are there for good are no leak.
@@ -103,7 +103,7 @@ final class FuzzIT {
         }
     }
 
-    private static void assertFaultless(LauncherProcess agent, Judge judge, long seed) {
+    private static void assertFaultless(AgentProcess agent, Judge judge, long seed) {
         assertThat(agent.isAlive()).as("agent lives, seed %d\n%s", seed, agent.logTail()).isTrue();
         assertThat(judge.faults)
                 .as("faults of %d inputs, seed %d\n%s", judge.sent.get(), seed, agent.logTail())
@@ -111,7 +111,7 @@ final class FuzzIT {
     }
 
     /** What must survive. */
-    private static void keep(LauncherProcess agent) throws Exception {
+    private static void keep(AgentProcess agent) throws Exception {
         for (int i = 0; i < 100; i++) {
             put(agent, "/v1/kv/keep/" + i, "value " + i);
             put(
@@ -126,7 +126,7 @@ final class FuzzIT {
                 "{'Name':'keep-local','Port':7,'Check':{'TTL':'24h','Status':'passing'}}");
     }
 
-    private static void assertKept(LauncherProcess agent) throws Exception {
+    private static void assertKept(AgentProcess agent) throws Exception {
         assertThat(get(agent, "/v1/kv/keep/?keys")).as("keys").hasSize(100);
         for (int i = 0; i < 100; i += 9) {
             assertThat(agent.client().get("/v1/kv/keep/" + i + "?raw", PATIENCE).text())
@@ -141,7 +141,7 @@ final class FuzzIT {
     }
 
     /** Removes what inputs have left, so that only a leak remains. */
-    private static void tidy(LauncherProcess agent) throws Exception {
+    private static void tidy(AgentProcess agent) throws Exception {
         for (JsonNode key : get(agent, "/v1/kv/?keys")) {
             if (!key.asText().startsWith("keep")) {
                 agent.client()
@@ -160,7 +160,7 @@ final class FuzzIT {
         deregisterAll(agent, "/v1/agent/checks", "/v1/agent/check/deregister/");
     }
 
-    private static void deregisterAll(LauncherProcess agent, String list, String deregister)
+    private static void deregisterAll(AgentProcess agent, String list, String deregister)
             throws Exception {
         for (String id : (Iterable<String>) () -> names(agent, list)) {
             if (!id.contains("keep")) {
@@ -169,7 +169,7 @@ final class FuzzIT {
         }
     }
 
-    private static java.util.Iterator<String> names(LauncherProcess agent, String path) {
+    private static java.util.Iterator<String> names(AgentProcess agent, String path) {
         try {
             return get(agent, path).fieldNames();
         } catch (Exception e) {
@@ -181,7 +181,7 @@ final class FuzzIT {
         return java.net.URLEncoder.encode(segment, UTF_8).replace("+", "%20");
     }
 
-    private static void send(LauncherProcess agent, FuzzInputs inputs, int count, Judge judge)
+    private static void send(AgentProcess agent, FuzzInputs inputs, int count, Judge judge)
             throws InterruptedException {
         var todo = new AtomicInteger(count);
         var threads = new ArrayList<Thread>();
@@ -289,7 +289,7 @@ final class FuzzIT {
     }
 
     /** Connections that begin a request and then say nothing more, in its head or in its body. */
-    private static List<Socket> openSlowSenders(LauncherProcess agent) throws IOException {
+    private static List<Socket> openSlowSenders(AgentProcess agent) throws IOException {
         var sockets = new ArrayList<Socket>();
         for (int i = 0; i < SLOW_SENDERS; i++) {
             var socket = new Socket(InetAddress.getLoopbackAddress(), agent.httpPort());
@@ -331,7 +331,7 @@ final class FuzzIT {
     }
 
     /** Resident bytes after the agent was made to collect its garbage. */
-    static long residentAfterCollection(LauncherProcess agent) {
+    static long residentAfterCollection(AgentProcess agent) {
         String jcmd = System.getProperty("java.home") + "/bin/jcmd";
         for (int i = 0; i < 3; i++) {
             Launcher.Result result =
@@ -341,13 +341,13 @@ final class FuzzIT {
         return agent.figures().residentBytes();
     }
 
-    private static JsonNode get(LauncherProcess agent, String path)
+    private static JsonNode get(AgentProcess agent, String path)
             throws IOException, InterruptedException {
         var answer = agent.client().get(path, PATIENCE);
         return answer.status() == 404 ? JSON.createArrayNode() : JSON.readTree(answer.body());
     }
 
-    private static void put(LauncherProcess agent, String path, String body)
+    private static void put(AgentProcess agent, String path, String body)
             throws IOException, InterruptedException {
         var answer = agent.client().put(path, body.replace('\'', '"').getBytes(UTF_8), PATIENCE);
         assertThat(answer.status()).as("PUT %s: %s", path, answer.text()).isEqualTo(200);

@@ -92,8 +92,8 @@ final class HostSettingsIT {
                                 .formatted(probe, folder, consul));
         var check =
                 Map.of("name", "c", "interval", "1s", "args", List.of("" + probe, folder + "/got"));
-        try (LauncherProcess agent =
-                LauncherProcess.agent()
+        try (AgentProcess agent =
+                AgentProcess.agent()
                         .command(starter)
                         .with("enable_local_script_checks", true)
                         .with("check", check)

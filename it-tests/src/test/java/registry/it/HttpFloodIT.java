@@ -46,8 +46,8 @@ final class HttpFloodIT {
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final String HEADERS = " HTTP/1.1\r\nHost: localhost\r\n";
 
-    private static LauncherProcess server;
-    private static LauncherProcess client;
+    private static AgentProcess server;
+    private static AgentProcess client;
 
     /**
      * Connections that each send {@code prefix} once and then {@code repeated} for as long as the
@@ -161,12 +161,12 @@ final class HttpFloodIT {
     static void start() throws Exception {
         int[] ports = Ports.free(5);
         server =
-                LauncherProcess.agent()
+                AgentProcess.agent()
                         .ports(ports)
                         .denyByDefault("initial_management", "root")
                         .start();
         client =
-                LauncherProcess.agent()
+                AgentProcess.agent()
                         .denyByDefault("agent", "root")
                         .with("node_name", "c1")
                         .with("server", false)
@@ -193,7 +193,7 @@ final class HttpFloodIT {
                 "{\"Policies\":[{\"Name\":\"one-key\"}]}");
     }
 
-    private static void write(LauncherProcess agent, String path, String body) throws Exception {
+    private static void write(AgentProcess agent, String path, String body) throws Exception {
         assertOk(agent.client().put(path, body.getBytes(ISO_8859_1), TIMEOUT));
     }
 
@@ -210,7 +210,7 @@ final class HttpFloodIT {
     @ParameterizedTest(name = "{0} to the {1}")
     @MethodSource("floods")
     void otherAddressGetsEveryResponseInTime(Flood flood, String target) throws Exception {
-        LauncherProcess flooded = target.equals("server") ? server : client;
+        AgentProcess flooded = target.equals("server") ? server : client;
         var address = new InetSocketAddress("127.0.0.1", flooded.httpPort());
         byte[] prefix = flood.prefix.getBytes(ISO_8859_1);
         byte[] repeated = flood.repeated.getBytes(ISO_8859_1);
@@ -239,7 +239,7 @@ final class HttpFloodIT {
     }
 
     /** Sends legitimate requests from 127.0.0.1, and returns the latency of the slowest. */
-    private static Duration probe(LauncherProcess agent) throws Exception {
+    private static Duration probe(AgentProcess agent) throws Exception {
         byte[] value = new byte[100_000];
         RegistryClient api = agent.client();
         return Collections.max(

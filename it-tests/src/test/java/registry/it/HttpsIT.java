@@ -25,7 +25,7 @@ final class HttpsIT {
         Path watched = folder.resolve("watched");
         var setup =
                 certificates
-                        .addTo(LauncherProcess.agent())
+                        .addTo(AgentProcess.agent())
                         .with("enable_agent_tls_for_checks", true)
                         .with(
                                 "check",
@@ -58,7 +58,7 @@ final class HttpsIT {
                                         "server", ports[3],
                                         "serf_wan", ports[4],
                                         "https", ports[5]));
-        try (LauncherProcess agent = setup.prepare();
+        try (AgentProcess agent = setup.prepare();
                 var local = new RegistryClient(RegistryClient.socket(socket), null)) {
             agent.spawn();
             await().atMost(120, SECONDS)

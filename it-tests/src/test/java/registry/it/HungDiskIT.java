@@ -18,7 +18,7 @@ final class HungDiskIT {
 
     /** Runs in a child JVM: freezes a disk, prints its mount point, and waits to be killed. */
     public static void main(String[] args) throws IOException {
-        PowerCut disk = PowerCut.ofMebibytes(16);
+        CrashableDisk disk = CrashableDisk.ofMebibytes(16);
         disk.freeze();
         System.out.println(disk.folder());
         System.in.read();
@@ -27,7 +27,7 @@ final class HungDiskIT {
     @Test
     void blockedWriteContinuesWhenTheTestProcessIsKilled() throws Exception {
         try {
-            PowerCut.ofMebibytes(16).close();
+            CrashableDisk.ofMebibytes(16).close();
         } catch (IOException e) {
             assertThat(Sandbox.isRequired()).as("loop devices are required: %s", e).isFalse();
             Assumptions.abort(e.getMessage());

@@ -42,8 +42,8 @@ final class KillNineIT {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
         long slowest = 0;
-        try (LauncherProcess agent =
-                        LauncherProcess.agent()
+        try (AgentProcess agent =
+                        AgentProcess.agent()
                                 .with("enable_script_checks", true)
                                 .with("check_update_interval", "0s")
                                 .start();
@@ -75,7 +75,7 @@ final class KillNineIT {
     }
 
     /** One check of each sort, in a state that its next run would not change. */
-    private static Map<String, CheckState> registerChecks(LauncherProcess agent) throws Exception {
+    private static Map<String, CheckState> registerChecks(AgentProcess agent) throws Exception {
         register(
                 agent,
                 "{'Name':'kept','ID':'kept','Check':{'CheckID':'kept-ttl','TTL':'24h','Status':'passing'}}");
@@ -107,14 +107,14 @@ final class KillNineIT {
         return checks(agent, ids);
     }
 
-    private static void register(LauncherProcess agent, String definition) throws Exception {
+    private static void register(AgentProcess agent, String definition) throws Exception {
         byte[] body = definition.replace('\'', '"').getBytes(StandardCharsets.UTF_8);
         var answer = agent.client().put("/v1/agent/service/register", body, PATIENCE);
         assertThat(answer.status()).as(answer.text()).isEqualTo(200);
     }
 
     /** States as the catalogue has them; a check that flapped has another index. */
-    private static Map<String, CheckState> checks(LauncherProcess agent, Iterable<String> ids)
+    private static Map<String, CheckState> checks(AgentProcess agent, Iterable<String> ids)
             throws Exception {
         var states = new LinkedHashMap<String, CheckState>();
         var all = new ArrayList<JsonNode>();
@@ -133,7 +133,7 @@ final class KillNineIT {
         return states;
     }
 
-    private static String text(LauncherProcess agent, String path) throws Exception {
+    private static String text(AgentProcess agent, String path) throws Exception {
         return agent.client().get(path, PATIENCE).text();
     }
 }

@@ -32,7 +32,7 @@ final class LifecycleIT {
 
     @Test
     void aServerEndsWithSuccessOnASignal() throws Exception {
-        try (LauncherProcess agent = LauncherProcess.agent().start()) {
+        try (AgentProcess agent = AgentProcess.agent().start()) {
             put(agent, "/v1/kv/before", "the end");
             agent.signal("TERM");
             assertThat(agent.awaitExit(PATIENCE)).isZero();
@@ -58,7 +58,7 @@ final class LifecycleIT {
     /** Clients keep connections in pools, and take one that was closed for an error. */
     @Test
     @Tag("soak")
-    void aConnectionStaysOpenBetweenRequests(LauncherProcess agent) throws Exception {
+    void aConnectionStaysOpenBetweenRequests(AgentProcess agent) throws Exception {
         try (var socket = new Socket(InetAddress.getLoopbackAddress(), agent.httpPort())) {
             socket.setSoTimeout(65_000);
             assertThatThrownBy(() -> socket.getInputStream().read())
@@ -68,18 +68,16 @@ final class LifecycleIT {
 
     /** Without {@code retry_join_wan} there is no thread and no port for other datacenters. */
     @Test
-    void oneDatacenterCostsNothingForOthers(LauncherProcess agent) throws Exception {
+    void oneDatacenterCostsNothingForOthers(AgentProcess agent) throws Exception {
         // Whoever has connections to servers has both.
-        assertThat(ProcessFigures.threads(agent.pid()))
+        assertThat(ProcessStats.threads(agent.pid()))
                 .containsOnlyOnce("transport-timer", "rpc-timer");
-        assertThat(ProcessFigures.listening(agent.pid()))
-                .as("HTTP, DNS, gossip, server")
-                .hasSize(4);
+        assertThat(ProcessStats.listening(agent.pid())).as("HTTP, DNS, gossip, server").hasSize(4);
     }
 
     @Test
     void leavesGracefullyOnATerminationWhenToldTo() {
-        try (LauncherProcess agent = quickToLeave().with("leave_on_terminate", true).start()) {
+        try (AgentProcess agent = quickToLeave().with("leave_on_terminate", true).start()) {
             agent.signal("TERM");
             assertThat(agent.awaitExit(PATIENCE)).isEqualTo(0);
         }
@@ -92,7 +90,7 @@ final class LifecycleIT {
         Path java = Files.createDirectory(runtime.resolve("bin")).resolve("java");
         Files.copy(jdk.resolve("bin/java"), java, StandardCopyOption.COPY_ATTRIBUTES);
         Files.createSymbolicLink(runtime.resolve("lib"), jdk.resolve("lib"));
-        try (LauncherProcess agent =
+        try (AgentProcess agent =
                 quickToLeave()
                         .with("leave_on_terminate", true)
                         .environment("REGISTRY_JAVA", runtime.toString())
@@ -106,7 +104,7 @@ final class LifecycleIT {
 
     @Test
     void leavesGracefullyWhenAsked() {
-        try (LauncherProcess agent = quickToLeave().start()) {
+        try (AgentProcess agent = quickToLeave().start()) {
             Launcher.Result result = agent.cli("leave");
             assertThat(result.all()).contains("Graceful leave complete");
             assertThat(result.exit()).isZero();
@@ -123,8 +121,8 @@ final class LifecycleIT {
                 "#!/bin/sh\ntrap '' HUP INT\nexec %s \"$@\"\n".formatted(Launcher.registry()));
         assertThat(starter.toFile().setExecutable(true)).isTrue();
         Path definitions = Files.createDirectory(folder.resolve("consul.d"));
-        try (LauncherProcess agent =
-                LauncherProcess.agent()
+        try (AgentProcess agent =
+                AgentProcess.agent()
                         .command(starter)
                         .arguments("-config-dir", definitions.toString())
                         .start()) {
@@ -146,7 +144,7 @@ final class LifecycleIT {
     /** Configuration management starts an agent, writes the next file and reloads at once. */
     @Test
     void signalsDuringTheStartWaitForItsEnd() throws Exception {
-        try (LauncherProcess agent = LauncherProcess.agent().with("log_level", "err").prepare()) {
+        try (AgentProcess agent = AgentProcess.agent().with("log_level", "err").prepare()) {
             agent.spawn();
             Path status = Path.of("/proc/" + agent.pid() + "/status");
             await().pollInterval(Duration.ofMillis(1))
@@ -183,11 +181,8 @@ final class LifecycleIT {
                         .formatted(folder, Launcher.registry()));
         assertThat(starter.toFile().setExecutable(true)).isTrue();
         Path file = folder.resolve("agent.log");
-        try (LauncherProcess agent =
-                LauncherProcess.agent()
-                        .command(starter)
-                        .with("log_file", file.toString())
-                        .start()) {
+        try (AgentProcess agent =
+                AgentProcess.agent().command(starter).with("log_file", file.toString()).start()) {
             Files.move(file, folder.resolve("agent.log.1"));
             agent.signal("HUP");
             await().atMost(PATIENCE)
@@ -198,7 +193,7 @@ final class LifecycleIT {
     }
 
     @Test
-    void brokenPipesAreIgnored(LauncherProcess agent) throws Exception {
+    void brokenPipesAreIgnored(AgentProcess agent) throws Exception {
         agent.signal("PIPE");
         assertThat(agent.client().get("/v1/status/leader", PATIENCE).status()).isEqualTo(200);
         assertThat(agent.isAlive()).isTrue();
@@ -238,7 +233,7 @@ final class LifecycleIT {
             for (int i : new int[] {HTTP, GOSSIP}) {
                 int[] ports = free.clone();
                 ports[i] = taken;
-                String said = refusal(LauncherProcess.agent().ports(ports));
+                String said = refusal(AgentProcess.agent().ports(ports));
                 assertThat(said).as("position " + i).contains(Integer.toString(taken));
             }
         }
@@ -246,8 +241,8 @@ final class LifecycleIT {
 
     @Test
     void aSecondAgentOnTheSameDataDirectoryIsRefused() {
-        try (LauncherProcess first = LauncherProcess.agent().start()) {
-            assertThat(refusal(LauncherProcess.agent().dataDir(first.dataDir())))
+        try (AgentProcess first = AgentProcess.agent().start()) {
+            assertThat(refusal(AgentProcess.agent().dataDir(first.dataDir())))
                     .contains(first.dataDir().toString());
             assertThat(first.isReady()).as("the first one goes on").isTrue();
         }
@@ -255,11 +250,11 @@ final class LifecycleIT {
 
     @Test
     void aKeyThatItCannotHonourStopsTheStart() {
-        assertThat(refusal(LauncherProcess.agent().with("nonsense", true))).contains("nonsense");
+        assertThat(refusal(AgentProcess.agent().with("nonsense", true))).contains("nonsense");
     }
 
     @Test
-    void printsItsVersionQuickly(LauncherProcess agent) throws Exception {
+    void printsItsVersionQuickly(AgentProcess agent) throws Exception {
         assertThat(agent.cli("version", "-format=json").out()).contains("\"Version\"");
         long best = Long.MAX_VALUE;
         for (int i = 0; i < 10; i++) {
@@ -272,13 +267,13 @@ final class LifecycleIT {
         assertThat(Duration.ofNanos(best)).isLessThan(Duration.ofMillis(200));
     }
 
-    private static LauncherProcess.Setup quickToLeave() {
-        return LauncherProcess.agent().with("performance", Map.of("raft_multiplier", 1));
+    private static AgentProcess.Setup quickToLeave() {
+        return AgentProcess.agent().with("performance", Map.of("raft_multiplier", 1));
     }
 
     /** What an agent says that must not start: it ends with 1. */
-    private static String refusal(LauncherProcess.Setup setup) {
-        try (LauncherProcess agent = setup.prepare()) {
+    private static String refusal(AgentProcess.Setup setup) {
+        try (AgentProcess agent = setup.prepare()) {
             agent.spawn();
             assertThat(agent.awaitExit(PATIENCE)).as(agent.log()).isEqualTo(1);
             List<String> said = new ArrayList<>(agent.log().lines().toList());
@@ -287,7 +282,7 @@ final class LifecycleIT {
         }
     }
 
-    private static void put(LauncherProcess agent, String path, String body) throws Exception {
+    private static void put(AgentProcess agent, String path, String body) throws Exception {
         var answer = agent.client().put(path, body.getBytes(StandardCharsets.UTF_8), PATIENCE);
         assertThat(answer.status()).as(answer.text()).isEqualTo(200);
     }

@@ -24,12 +24,12 @@ import registry.api.json.Json;
 final class LockIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
-    private final LauncherProcess agent;
+    private final AgentProcess agent;
     private final List<Process> running = new ArrayList<>();
 
     @TempDir private Path folder;
 
-    LockIT(LauncherProcess agent) {
+    LockIT(AgentProcess agent) {
         this.agent = agent;
     }
 
@@ -145,7 +145,7 @@ final class LockIT {
     /** Its agent may be cut off, and the others think that it is gone. */
     @Test
     void aLockThatCannotBeRenewedEndsTheProgram() throws Exception {
-        try (LauncherProcess frozen = LauncherProcess.agent().start()) {
+        try (AgentProcess frozen = AgentProcess.agent().start()) {
             Process holder =
                     lock(
                             "-http-addr=" + frozen.http(),

@@ -55,8 +55,8 @@ final class MigrationIT {
         Path settings = Files.writeString(dir.resolve("registry.hcl"), "server = false");
         String owner = Files.getAttribute(dir, "unix:uid").toString();
         int run = 0;
-        try (LauncherProcess agent =
-                LauncherProcess.agent()
+        try (AgentProcess agent =
+                AgentProcess.agent()
                         .dataDir(dir.resolve("plain"))
                         .arguments(
                                 "-config-file", settings.toString(), "-config-dir", etc.toString())
@@ -75,7 +75,7 @@ final class MigrationIT {
         }
     }
 
-    private void run(LauncherProcess agent, List<String> words) throws Exception {
+    private void run(AgentProcess agent, List<String> words) throws Exception {
         switch (String.join(" ", words)) {
             case "systemctl enable --now registry" -> {
                 if (!agent.isAlive()) {
@@ -106,7 +106,7 @@ final class MigrationIT {
     }
 
     /** What the command prints. */
-    private String registry(LauncherProcess agent, List<String> words) {
+    private String registry(AgentProcess agent, List<String> words) {
         List<String> command = new ArrayList<>(List.of(Launcher.registry().toString()));
         words.forEach(
                 word -> command.add(word.endsWith(".snap") ? dir.resolve(word).toString() : word));

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Timeout;
 final class MonitorIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
-    private static Process monitor(LauncherProcess agent, String option) throws IOException {
+    private static Process monitor(AgentProcess agent, String option) throws IOException {
         return new ProcessBuilder(
                         List.of(
                                 Launcher.registry().toString(),
@@ -29,7 +29,7 @@ final class MonitorIT {
     }
 
     /** Registers the same service until a line that holds {@code text} comes. */
-    private static String awaitLine(LauncherProcess agent, BufferedReader lines, String text)
+    private static String awaitLine(AgentProcess agent, BufferedReader lines, String text)
             throws IOException {
         var worker =
                 Thread.startVirtualThread(() -> {
@@ -56,7 +56,7 @@ final class MonitorIT {
 
     @Test
     void linesAreSeenUntilTheAgentStops() throws Exception {
-        try (LauncherProcess agent = LauncherProcess.agent().start()) {
+        try (AgentProcess agent = AgentProcess.agent().start()) {
             Process monitor = monitor(agent, "-log-level=info");
             try (BufferedReader lines = monitor.inputReader(UTF_8)) {
                 assertThat(awaitLine(agent, lines, "reloaded"))
@@ -74,7 +74,7 @@ final class MonitorIT {
 
     @Test
     void debugLinesTellWhoAsksForWhat() throws Exception {
-        try (LauncherProcess agent = LauncherProcess.agent().start()) {
+        try (AgentProcess agent = AgentProcess.agent().start()) {
             Process monitor = monitor(agent, "-log-level=debug");
             try (BufferedReader lines = monitor.inputReader(UTF_8)) {
                 awaitLine(agent, lines, "reloaded");
@@ -90,7 +90,7 @@ final class MonitorIT {
 
     @Test
     void linesMayBeJson() throws Exception {
-        try (LauncherProcess agent = LauncherProcess.agent().with("log_level", "err").start()) {
+        try (AgentProcess agent = AgentProcess.agent().with("log_level", "err").start()) {
             Process monitor = monitor(agent, "-log-json");
             try (BufferedReader lines = monitor.inputReader(UTF_8)) {
                 var line = new ObjectMapper().readTree(awaitLine(agent, lines, "reloaded"));

@@ -35,15 +35,15 @@ final class OverloadIT {
 
     private static final Executor THREADS = Executors.newVirtualThreadPerTaskExecutor();
 
-    private static LauncherProcess server;
-    private static LauncherProcess client;
+    private static AgentProcess server;
+    private static AgentProcess client;
 
     @BeforeAll
     static void start() {
         int[] ports = Ports.free(5);
-        server = LauncherProcess.agent().ports(ports).environment("REGISTRY_HEAP", "160m").start();
+        server = AgentProcess.agent().ports(ports).environment("REGISTRY_HEAP", "160m").start();
         client =
-                LauncherProcess.agent()
+                AgentProcess.agent()
                         .with("node_name", "c1")
                         .with("server", false)
                         .without("bootstrap_expect")
@@ -64,7 +64,7 @@ final class OverloadIT {
         plantTree();
         List<CompletableFuture<Long>> readers = new ArrayList<>();
         for (int n = 0; n < 24; n++) {
-            LauncherProcess agent = n % 2 == 0 ? client : server;
+            AgentProcess agent = n % 2 == 0 ? client : server;
             readers.add(CompletableFuture.supplyAsync(() -> size(agent), THREADS));
         }
         try (var stalled = new Socket(InetAddress.getLoopbackAddress(), client.httpPort())) {
@@ -92,14 +92,14 @@ final class OverloadIT {
         }
     }
 
-    private static void put(LauncherProcess agent, String path, byte[] value) throws Exception {
+    private static void put(AgentProcess agent, String path, byte[] value) throws Exception {
         assertThat(agent.client().put(path, value, PATIENCE).text()).isEqualTo("true");
     }
 
     /**
      * Bytes of the whole tree; an answer that is cut off fails. One address may have few at once.
      */
-    private static long size(LauncherProcess agent) {
+    private static long size(AgentProcess agent) {
         var size = new AtomicLong();
         var counted =
                 new OutputStream() {
@@ -136,7 +136,7 @@ final class OverloadIT {
         var few = List.of("sh", "-c", "ulimit -n 256; exec \"$@\"", "sh");
         int[] ports = Ports.free(5);
         List<Socket> idle = new ArrayList<>();
-        try (LauncherProcess agent = LauncherProcess.agent().ports(ports).behind(few).start();
+        try (AgentProcess agent = AgentProcess.agent().ports(ports).behind(few).start();
                 HttpClient writer = HttpClient.newHttpClient()) {
             byte[] value = new byte[400_000];
             new Random(1).nextBytes(value);

@@ -27,20 +27,20 @@ final class OversizedRequestsIT {
     /** Makes Java store a string with two bytes per character. */
     private static final String WIDE = "\u0100";
 
-    private static LauncherProcess server;
-    private static LauncherProcess client;
+    private static AgentProcess server;
+    private static AgentProcess client;
 
     @BeforeAll
     static void start() throws Exception {
         int[] ports = Ports.free(5);
         server =
-                LauncherProcess.agent()
+                AgentProcess.agent()
                         .ports(ports)
                         .denyByDefault("initial_management", ROOT)
                         .environment("REGISTRY_HEAP", "96m")
                         .start();
         client =
-                LauncherProcess.agent()
+                AgentProcess.agent()
                         .with("node_name", "c1")
                         .with("server", false)
                         .without("bootstrap_expect")
@@ -76,7 +76,7 @@ final class OversizedRequestsIT {
         assertThat(server.log() + client.log()).doesNotContain("OutOfMemoryError");
     }
 
-    private static RegistryClient anonymous(LauncherProcess agent) {
+    private static RegistryClient anonymous(AgentProcess agent) {
         return new RegistryClient(agent.client().agent(), null);
     }
 

@@ -40,7 +40,7 @@ final class PowerLossIT {
     /** The method itself has teeth. */
     @Test
     void onlySyncedBytesSurviveACut() throws Exception {
-        try (PowerCut disk = openDisk(16)) {
+        try (CrashableDisk disk = openDisk(16)) {
             Path synced = Files.writeString(disk.folder().resolve("synced"), "here");
             try (var file = FileChannel.open(synced, StandardOpenOption.WRITE)) {
                 file.force(true);
@@ -98,7 +98,7 @@ final class PowerLossIT {
 
     /** Waits for the moment at which the power is to be cut. */
     private interface Moment {
-        void await(LauncherProcess agent, RegistrationLoad load) throws Exception;
+        void await(AgentProcess agent, RegistrationLoad load) throws Exception;
     }
 
     /**
@@ -106,9 +106,9 @@ final class PowerLossIT {
      * acknowledged writes.
      */
     private static int onNewDisk(int cuts, long seed, Moment moment) throws Exception {
-        try (PowerCut disk = openDisk(DISK_MEBIBYTES);
-                LauncherProcess agent =
-                        LauncherProcess.agent().dataDir(disk.folder().resolve("data")).prepare();
+        try (CrashableDisk disk = openDisk(DISK_MEBIBYTES);
+                AgentProcess agent =
+                        AgentProcess.agent().dataDir(disk.folder().resolve("data")).prepare();
                 var load = new RegistrationLoad(agent)) {
             agent.spawn();
             for (int cut = 1; cut <= cuts; cut++) {
@@ -131,9 +131,9 @@ final class PowerLossIT {
         }
     }
 
-    private static PowerCut openDisk(int mebibytes) {
+    private static CrashableDisk openDisk(int mebibytes) {
         try {
-            return PowerCut.ofMebibytes(mebibytes);
+            return CrashableDisk.ofMebibytes(mebibytes);
         } catch (IOException e) {
             if (Sandbox.isRequired()) {
                 throw new AssertionError("root on a build server must be able to mount a disk", e);

@@ -34,7 +34,7 @@ final class RegistrationLoad implements AutoCloseable {
     private static final String LOCAL = "{'Name':'local','ID':'%s','Meta':{'number':'%d'}}";
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    private final LauncherProcess agent;
+    private final AgentProcess agent;
     private final AtomicInteger acknowledged = new AtomicInteger();
 
     /** Last acknowledged number by "kind/name". */
@@ -44,7 +44,7 @@ final class RegistrationLoad implements AutoCloseable {
     private final int[] next = new int[THREADS];
     private volatile boolean running;
 
-    RegistrationLoad(LauncherProcess agent) {
+    RegistrationLoad(AgentProcess agent) {
         this.agent = agent;
     }
 

@@ -25,7 +25,7 @@ final class ReloadIT {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     @TempDir private Path consulD;
-    @AutoClose private LauncherProcess agent;
+    @AutoClose private AgentProcess agent;
 
     @BeforeEach
     void startWithTwoFiles() throws IOException {
@@ -34,7 +34,7 @@ final class ReloadIT {
                 "{'service': {'name': 'web', 'port': 80, 'check': {'id': 'web-ttl', 'ttl': '24h'}}}");
         file("db.json", "{'services': [{'name': 'db', 'port': 1}, {'name': 'cache', 'port': 2}]}");
         file("key.json", "{'encrypt': 'MDEyMzQ1Njc4OWFiY2RlZg=='}");
-        agent = LauncherProcess.agent().arguments("-config-dir", consulD.toString()).start();
+        agent = AgentProcess.agent().arguments("-config-dir", consulD.toString()).start();
         await().atMost(PATIENCE)
                 .untilAsserted(() -> {
                     for (String service : List.of("web", "db", "cache")) {

@@ -15,8 +15,8 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
-import registry.common.client.RegistryClient;
 import registry.api.json.Json;
+import registry.common.client.RegistryClient;
 
 /**
  * Three servers and a client agent of the last released version are replaced by this one, one after
@@ -80,9 +80,9 @@ final class RollingUpgradeIT {
         }
     }
 
-    private static LauncherProcess earlier(String name, boolean server, List<String> join) {
-        LauncherProcess.Setup setup =
-                LauncherProcess.agent()
+    private static AgentProcess earlier(String name, boolean server, List<String> join) {
+        AgentProcess.Setup setup =
+                AgentProcess.agent()
                         .command(EARLIER)
                         .with("node_name", name)
                         .with("server", server)
@@ -91,7 +91,7 @@ final class RollingUpgradeIT {
                 .prepare();
     }
 
-    private static void awaitMembers(LauncherProcess agent, int alive) {
+    private static void awaitMembers(AgentProcess agent, int alive) {
         await().atMost(PATIENCE)
                 .until(() -> {
                     String members = agent.client().get("/v1/agent/members", CALL).text();
@@ -99,16 +99,16 @@ final class RollingUpgradeIT {
                 });
     }
 
-    private static void register(LauncherProcess agent, byte[] node) throws Exception {
+    private static void register(AgentProcess agent, byte[] node) throws Exception {
         assertThat(agent.client().put("/v1/catalog/register", node, CALL).isOk()).isTrue();
     }
 
-    private static String external(LauncherProcess server) throws Exception {
+    private static String external(AgentProcess server) throws Exception {
         return server.client().get("/v1/catalog/node/ext?stale", CALL).text();
     }
 
     /** Makes the second server the leader. */
-    private static void lead(LauncherProcess second) {
+    private static void lead(AgentProcess second) {
         await().atMost(PATIENCE)
                 .until(() -> {
                     byte[] peers =
@@ -131,7 +131,7 @@ final class RollingUpgradeIT {
         int[] ports = Ports.free(5);
         List<String> join = List.of("127.0.0.1:" + ports[2]);
         var first =
-                LauncherProcess.agent()
+                AgentProcess.agent()
                         .command(EARLIER)
                         .ports(ports)
                         .with("node_name", "s1")
@@ -139,12 +139,12 @@ final class RollingUpgradeIT {
                         .with("retry_join", join)
                         .prepare();
         try (first;
-                LauncherProcess second = earlier("s2", true, join);
-                LauncherProcess third = earlier("s3", true, join);
-                LauncherProcess client = earlier("c1", false, join)) {
-            List<LauncherProcess> all = List.of(first, second, third, client);
-            all.forEach(LauncherProcess::spawn);
-            all.forEach(LauncherProcess::awaitReady);
+                AgentProcess second = earlier("s2", true, join);
+                AgentProcess third = earlier("s3", true, join);
+                AgentProcess client = earlier("c1", false, join)) {
+            List<AgentProcess> all = List.of(first, second, third, client);
+            all.forEach(AgentProcess::spawn);
+            all.forEach(AgentProcess::awaitReady);
             byte[] service = "{\"Name\":\"web\",\"Port\":80}".getBytes(UTF_8);
             assertThat(client.client().put("/v1/agent/service/register", service, CALL).isOk())
                     .isTrue();
@@ -155,7 +155,7 @@ final class RollingUpgradeIT {
                             .getBytes(UTF_8);
             List<Integer> written;
             try (var writer = new Writer(client.client())) {
-                for (LauncherProcess server : List.of(first, second, third)) {
+                for (AgentProcess server : List.of(first, second, third)) {
                     writer.awaitMore(20);
                     if (server == third) {
                         lead(second);
@@ -171,7 +171,7 @@ final class RollingUpgradeIT {
             }
             // All states are equal: none moves its index alone when the node comes once more.
             register(third, external);
-            for (LauncherProcess server : List.of(first, second, third)) {
+            for (AgentProcess server : List.of(first, second, third)) {
                 await().atMost(PATIENCE)
                         .untilAsserted(() ->
                                 assertThat(external(server))
@@ -189,8 +189,8 @@ final class RollingUpgradeIT {
         }
     }
 
-    private static LauncherProcess site(Path command, String datacenter, int[] ports, int[] far) {
-        return LauncherProcess.agent()
+    private static AgentProcess site(Path command, String datacenter, int[] ports, int[] far) {
+        return AgentProcess.agent()
                 .command(command)
                 .ports(ports)
                 .with("datacenter", datacenter)
@@ -204,22 +204,22 @@ final class RollingUpgradeIT {
         assumeTrue(Files.exists(EARLIER), "no earlier version was built");
         int[] ports = Ports.free(5);
         int[] far = Ports.free(5);
-        LauncherProcess.Setup client =
-                LauncherProcess.agent()
+        AgentProcess.Setup client =
+                AgentProcess.agent()
                         .with("datacenter", "dc2")
                         .with("node_name", "c1")
                         .with("server", false)
                         .with("retry_join", List.of("127.0.0.1:" + far[2]))
                         .without("bootstrap_expect");
-        try (LauncherProcess here = site(Launcher.registry(), "dc1", ports, far);
-                LauncherProcess there = site(EARLIER, "dc2", far, ports);
-                LauncherProcess behind = client.prepare()) {
-            List<LauncherProcess> all = List.of(here, there, behind);
-            all.forEach(LauncherProcess::spawn);
-            all.forEach(LauncherProcess::awaitReady);
+        try (AgentProcess here = site(Launcher.registry(), "dc1", ports, far);
+                AgentProcess there = site(EARLIER, "dc2", far, ports);
+                AgentProcess behind = client.prepare()) {
+            List<AgentProcess> all = List.of(here, there, behind);
+            all.forEach(AgentProcess::spawn);
+            all.forEach(AgentProcess::awaitReady);
             here.client().put("/v1/kv/site", "dc1".getBytes(UTF_8), CALL);
             there.client().put("/v1/kv/site", "dc2".getBytes(UTF_8), CALL);
-            for (LauncherProcess agent : all) {
+            for (AgentProcess agent : all) {
                 for (String datacenter : List.of("dc1", "dc2")) {
                     String path = "/v1/kv/site?raw&dc=" + datacenter;
                     await().atMost(PATIENCE)

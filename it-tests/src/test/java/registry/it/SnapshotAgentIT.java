@@ -35,8 +35,8 @@ final class SnapshotAgentIT {
 
     @Test
     void aServerSavesThemAndGoesOnAfterAKill() throws Exception {
-        try (LauncherProcess agent =
-                LauncherProcess.agent()
+        try (AgentProcess agent =
+                AgentProcess.agent()
                         .with(
                                 "snapshot_agent",
                                 Map.of(

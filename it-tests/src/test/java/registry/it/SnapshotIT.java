@@ -33,18 +33,18 @@ final class SnapshotIT {
 
     @TempDir private Path dir;
 
-    private static void put(LauncherProcess agent, String key, byte[] value) throws Exception {
+    private static void put(AgentProcess agent, String key, byte[] value) throws Exception {
         assertThat(agent.client().put("/v1/kv/" + key, value, PATIENCE).text()).isEqualTo("true");
     }
 
-    private static byte[] save(LauncherProcess agent) throws IOException {
+    private static byte[] save(AgentProcess agent) throws IOException {
         var out = new ByteArrayOutputStream();
         assertThat(agent.client().download("/v1/snapshot", out).status()).isEqualTo(200);
         return out.toByteArray();
     }
 
     /** What doesn't compress, so that a restore is many pieces. */
-    private static void fill(LauncherProcess agent, long seed) throws Exception {
+    private static void fill(AgentProcess agent, long seed) throws Exception {
         var random = new Random(seed);
         var value = new byte[VALUE_BYTES];
         for (int i = 0; i < KEYS; i++) {
@@ -55,7 +55,7 @@ final class SnapshotIT {
     }
 
     /** The seed of the one filling that all keys are of. */
-    private static long filling(LauncherProcess agent) throws Exception {
+    private static long filling(AgentProcess agent) throws Exception {
         long seed = Long.parseLong(agent.client().get("/v1/kv/which?raw", PATIENCE).text());
         var random = new Random(seed);
         var value = new byte[VALUE_BYTES];
@@ -70,7 +70,7 @@ final class SnapshotIT {
 
     @Test
     void aRestoreWakesWhoWaitsAndNoIndexFalls() throws Exception {
-        try (LauncherProcess agent = LauncherProcess.agent().start()) {
+        try (AgentProcess agent = AgentProcess.agent().start()) {
             put(agent, "a", "saved".getBytes(UTF_8));
             Path file = Files.write(dir.resolve("a.snap"), save(agent));
             put(agent, "a", "later".getBytes(UTF_8));
@@ -94,9 +94,9 @@ final class SnapshotIT {
     void afterARestoreAnAgentsOwnWordCounts() throws Exception {
         int[] ports = Ports.free(5);
         Path data = dir.resolve("c");
-        try (LauncherProcess server = LauncherProcess.agent().ports(ports).start();
-                LauncherProcess client =
-                        LauncherProcess.agent()
+        try (AgentProcess server = AgentProcess.agent().ports(ports).start();
+                AgentProcess client =
+                        AgentProcess.agent()
                                 .without("bootstrap_expect")
                                 .with("server", false)
                                 .with("node_name", "c")
@@ -123,7 +123,7 @@ final class SnapshotIT {
         }
     }
 
-    private static String usable(LauncherProcess agent, String service) throws Exception {
+    private static String usable(AgentProcess agent, String service) throws Exception {
         String path = "/v1/health/service/" + service + "?passing";
         return agent.client().get(path, PATIENCE).text().strip();
     }
@@ -140,7 +140,7 @@ final class SnapshotIT {
         for (String name : List.of("saved.snap", "saved.snap.unverified", "saved.snap.consul")) {
             Files.createSymbolicLink(dir.resolve(name), trap);
         }
-        try (LauncherProcess agent = LauncherProcess.agent().dataDir(data).start()) {
+        try (AgentProcess agent = AgentProcess.agent().dataDir(data).start()) {
             put(agent, "password", "hunter2".getBytes(UTF_8));
             for (String format : List.of("registry", "consul")) {
                 assertThat(
@@ -178,7 +178,7 @@ final class SnapshotIT {
         return open;
     }
 
-    private static CompletableFuture<Answer> held(LauncherProcess agent, String path) {
+    private static CompletableFuture<Answer> held(AgentProcess agent, String path) {
         return CompletableFuture.supplyAsync(() -> {
             try {
                 return agent.client().get(path, PATIENCE);
@@ -192,8 +192,8 @@ final class SnapshotIT {
 
     @Test
     void anotherClusterGetsTheStateWithHigherIndexes() throws Exception {
-        try (LauncherProcess old = LauncherProcess.agent().start();
-                LauncherProcess fresh = LauncherProcess.agent().with("node_name", "n2").start()) {
+        try (AgentProcess old = AgentProcess.agent().start();
+                AgentProcess fresh = AgentProcess.agent().with("node_name", "n2").start()) {
             fill(old, 1);
             long index = old.client().get("/v1/kv/which", PATIENCE).index().orElseThrow();
             Path file = Files.write(dir.resolve("old.snap"), save(old));
@@ -212,7 +212,7 @@ final class SnapshotIT {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
         int restored = 0;
-        try (LauncherProcess agent = LauncherProcess.agent().start()) {
+        try (AgentProcess agent = AgentProcess.agent().start()) {
             fill(agent, 1);
             Path file = Files.write(dir.resolve("one.snap"), save(agent));
             for (int round = 2; round < 4; round++) {

@@ -41,7 +41,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class UiIT {
     private static final HttpClient HTTP = HttpClient.newHttpClient();
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
-    private static LauncherProcess agent;
+    private static AgentProcess agent;
     private static Browser browser;
 
     @BeforeAll
@@ -51,7 +51,7 @@ final class UiIT {
                 .as("CI needs the package chromium")
                 .isTrue();
         assumeTrue(installed, "no browser: install the package chromium");
-        agent = LauncherProcess.agent().with("ui_config", Map.of("enabled", true)).start();
+        agent = AgentProcess.agent().with("ui_config", Map.of("enabled", true)).start();
         put("/v1/agent/service/register", "{\"Name\": \"steady\"}");
         browser = new Browser(folder);
     }
@@ -164,8 +164,8 @@ final class UiIT {
 
     @Test
     void savingAPolicyChangesOnlyItsRules() throws Exception {
-        try (LauncherProcess secured =
-                LauncherProcess.agent()
+        try (AgentProcess secured =
+                AgentProcess.agent()
                         .with("ui_config", Map.of("enabled", true))
                         .denyByDefault("initial_management", "root")
                         .start()) {
@@ -201,7 +201,7 @@ final class UiIT {
     }
 
     private static JsonNode putPolicy(
-            LauncherProcess on, String path, String description, String rules) throws Exception {
+            AgentProcess on, String path, String description, String rules) throws Exception {
         String policy =
                 """
                 {"Name": "limited", "Description": "%s", "Rules": "%s", "Datacenters": ["dc1"]}
@@ -354,12 +354,12 @@ final class UiIT {
                         "warn",
                         "tokens",
                         Map.of("initial_management", "root", "default", "root"));
-        try (LauncherProcess withAcls = LauncherProcess.agent().with("acl", acl).start()) {
+        try (AgentProcess withAcls = AgentProcess.agent().with("acl", acl).start()) {
             assertRebindingFails(Browser.REBOUND, withAcls);
         }
     }
 
-    private static void assertRebindingFails(String host, LauncherProcess target) throws Exception {
+    private static void assertRebindingFails(String host, AgentProcess target) throws Exception {
         String page =
                 """
                 <script>

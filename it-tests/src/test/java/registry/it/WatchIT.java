@@ -28,12 +28,12 @@ final class WatchIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    private final LauncherProcess agent;
+    private final AgentProcess agent;
     private final List<Process> running = new ArrayList<>();
 
     @TempDir private Path folder;
 
-    WatchIT(LauncherProcess agent) {
+    WatchIT(AgentProcess agent) {
         this.agent = agent;
     }
 

@@ -28,31 +28,31 @@ import registry.agent.local.LocalState;
 import registry.agent.log.AgentLog;
 import registry.agent.metrics.ClusterGauges;
 import registry.agent.metrics.Metrics;
-import registry.agent.metrics.MetricsSender;
 import registry.agent.metrics.ProcessMetrics;
 import registry.agent.metrics.StateGauges;
+import registry.agent.metrics.StatsdReporter;
 import registry.agent.process.HeapTrimmer;
-import registry.agent.process.ServiceStatus;
 import registry.agent.process.Shutdown;
 import registry.agent.process.Signals;
-import registry.agent.snapshot.FirstServer;
-import registry.agent.snapshot.SnapshotSchedule;
+import registry.agent.process.SystemdStatus;
+import registry.agent.snapshot.SnapshotOwnerElection;
+import registry.agent.snapshot.SnapshotScheduler;
 import registry.agent.snapshot.SnapshotStore;
 import registry.agent.token.AgentTokenClient;
+import registry.agent.token.AgentTokenType;
 import registry.agent.token.AgentTokens;
-import registry.agent.token.TokenUse;
 import registry.agent.watch.WatchRunner;
 import registry.api.ApiException;
 import registry.api.Member;
 import registry.api.Node;
+import registry.common.os.AsyncLogStream;
 import registry.common.os.DurableFiles;
-import registry.common.os.NonBlockingOutput;
-import registry.common.systemd.Notifier;
-import registry.server.Server;
-import registry.server.leader.Members;
+import registry.common.systemd.SystemdNotifier;
 import registry.rpc.ServerClient;
-import registry.server.snapshot.SnapshotEndpoint;
 import registry.rpc.transport.TransportTls;
+import registry.server.Server;
+import registry.server.leader.MembershipView;
+import registry.server.snapshot.SnapshotEndpoint;
 
 /**
  * The agent of one node. The constructor opens its parts in the order in which they need each
@@ -63,24 +63,24 @@ public final class Agent implements AgentControl, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Agent.class);
 
     private final AgentConfig config;
-    private final ServiceStatus status;
+    private final SystemdStatus status;
     private final Shutdown shutdown;
     private final Closer closer = new Closer();
     private final Metrics metrics;
-    private final NodeData data;
-    private final ClusterLink cluster;
-    private final @Nullable SnapshotSchedule snapshots;
+    private final NodeStorage data;
+    private final ClusterComponents cluster;
+    private final @Nullable SnapshotScheduler snapshots;
     private final LocalState local;
     private final HttpApi http;
-    private final OwnCertificates certificates;
+    private final CertificateExpiryReporter certificates;
     private final DnsServer dns;
 
     /** Null when the HTTP API is off, as is {@code watches}. */
-    private final @Nullable OwnApi api;
+    private final @Nullable LocalApiAddress api;
 
     private final @Nullable WatchRunner watches;
     private final @Nullable ConfigWatcher configWatcher;
-    private final Reload reload;
+    private final ConfigReloader reload;
 
     /**
      * Runs an agent until a signal or the API ends it.
@@ -95,12 +95,12 @@ public final class Agent implements AgentControl, AutoCloseable {
         LoadedConfig loaded = ConfigLoader.load(sources);
         AgentConfig config = loaded.config();
         if (config.log().json()) {
-            NonBlockingOutput.setForm(AgentLog::jsonLine);
+            AsyncLogStream.setForm(AgentLog::jsonLine);
         }
         System.out.println("==> Starting Consul agent...");
-        Notifier systemd = Notifier.ofThisProcess(warning -> log.warn("{}", warning));
+        SystemdNotifier systemd = SystemdNotifier.ofThisProcess(warning -> log.warn("{}", warning));
         var shutdown = new Shutdown();
-        try (var status = new ServiceStatus(systemd);
+        try (var status = new SystemdStatus(systemd);
                 var agent = new Agent(sources, loaded, status, shutdown)) {
             signals.end(shutdown, config.process());
             Banner.print(System.out, config, agent.node(), agent.data.keyring.isOn());
@@ -130,20 +130,20 @@ public final class Agent implements AgentControl, AutoCloseable {
     }
 
     private Agent(
-            ConfigSources sources, LoadedConfig loaded, ServiceStatus status, Shutdown shutdown)
+            ConfigSources sources, LoadedConfig loaded, SystemdStatus status, Shutdown shutdown)
             throws IOException {
         this.config = loaded.config();
         this.status = status;
         this.shutdown = shutdown;
         configWatcher =
                 config.process().autoReloadConfig() ? new ConfigWatcher(sources.paths()) : null;
-        api = OwnApi.of(config);
+        api = LocalApiAddress.of(config);
         metrics = new Metrics(config.telemetry(), List.of(new ProcessMetrics(), this::readGauges));
         try {
             writePidFile();
             TransportTls tls = config.rpcTls().isUsed() ? new TransportTls(config.rpcTls()) : null;
-            data = new NodeData(config, tls, status, closer);
-            cluster = new ClusterLink(config, data, tls, metrics, closer);
+            data = new NodeStorage(config, tls, status, closer);
+            cluster = new ClusterComponents(config, data, tls, metrics, closer);
             ServerClient servers = cluster.servers(metrics);
             var timers = closer.own(new SystemTimers());
             snapshots = snapshots(servers);
@@ -153,22 +153,24 @@ public final class Agent implements AgentControl, AutoCloseable {
                                     config,
                                     data.node,
                                     data.localStore,
-                                    withToken(servers, TokenUse.AGENT),
+                                    withToken(servers, AgentTokenType.AGENT),
                                     this::serviceToken,
                                     timers,
                                     new Random()));
-            local.onRefusals(why -> cluster.members.announce(Members.REFUSED, why));
+            local.onRefusals(why -> cluster.members.announce(MembershipView.REFUSED, why));
             http =
                     closer.own(
                             new HttpApi(config, servers, local, cluster.membership, this, metrics));
-            certificates = new OwnCertificates(tls, http);
-            dns = closer.own(new DnsServer(config, withToken(servers, TokenUse.DNS), metrics));
+            certificates = new CertificateExpiryReporter(tls, http);
+            dns =
+                    closer.own(
+                            new DnsServer(config, withToken(servers, AgentTokenType.DNS), metrics));
             watches =
                     api == null
                             ? null
                             : closer.own(
                                     new WatchRunner(api.address(), api.tls(), data.localStore));
-            reload = new Reload(sources, loaded, data, local, http, tls, watches);
+            reload = new ConfigReloader(sources, loaded, data, local, http, tls, watches);
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
@@ -192,7 +194,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         certificates.announce(cluster.members);
         dns.start();
         if (config.telemetry().targets().any()) {
-            closer.own(new MetricsSender(metrics, config.telemetry()));
+            closer.own(new StatsdReporter(metrics, config.telemetry()));
         }
         status.starting("looking for the other servers");
         cluster.membership.awaitOpened();
@@ -212,11 +214,11 @@ public final class Agent implements AgentControl, AutoCloseable {
         }
         if (config.node().dataDir() != null) {
             closer.own(
-                    MachineWatch.start(
+                    HostMonitor.start(
                             data.directory.path(),
                             cluster.membership::closedPort,
                             cluster::refusedDatacenter,
-                            found -> cluster.members.announce(Members.WARNING, found)));
+                            found -> cluster.members.announce(MembershipView.WARNING, found)));
         }
         // Nothing above may follow the announcement: an agent that fails during startup must not
         // look like a restarted one to the other members.
@@ -265,30 +267,30 @@ public final class Agent implements AgentControl, AutoCloseable {
     }
 
     /** The servers, asked with a token of this agent's own. */
-    private ServerClient withToken(ServerClient serverClient, TokenUse use) {
+    private ServerClient withToken(ServerClient serverClient, AgentTokenType use) {
         return new AgentTokenClient(serverClient, () -> data.tokens.secret(use));
     }
 
     private String serviceToken(LocalState.Source source) {
         return data.tokens.secret(
                 source == LocalState.Source.FILE
-                        ? TokenUse.CONFIG_FILE_SERVICE_REGISTRATION
-                        : TokenUse.DEFAULT);
+                        ? AgentTokenType.CONFIG_FILE_SERVICE_REGISTRATION
+                        : AgentTokenType.DEFAULT);
     }
 
-    private @Nullable SnapshotSchedule snapshots(ServerClient servers) {
+    private @Nullable SnapshotScheduler snapshots(ServerClient servers) {
         SnapshotAgentConfig snapshotAgent = config.snapshotAgent();
         if (snapshotAgent == null) {
             return null;
         }
-        ServerClient asAgent = withToken(servers, TokenUse.AGENT);
+        ServerClient asAgent = withToken(servers, AgentTokenType.AGENT);
         return closer.own(
-                new SnapshotSchedule(
+                new SnapshotScheduler(
                         new SnapshotStore(
                                 snapshotAgent, data.directory.path().resolve("snapshot-staging")),
                         out -> asAgent.read(SnapshotEndpoint.save(false)).writeTo(out),
                         snapshotAgent.interval(),
-                        new FirstServer(cluster.membership, config.node().name()),
+                        new SnapshotOwnerElection(cluster.membership, config.node().name()),
                         InstantSource.system()));
     }
 
@@ -309,7 +311,7 @@ public final class Agent implements AgentControl, AutoCloseable {
     }
 
     private String describe() {
-        return ServiceStatus.describe(
+        return SystemdStatus.describe(
                 config.node().server(),
                 config.server().bootstrapExpect(),
                 cluster.server == null ? "" : cluster.server.leader(),

@@ -11,9 +11,9 @@ import registry.agent.gossip.Membership;
 import registry.agent.local.LocalState;
 import registry.api.Member;
 import registry.api.compat.ConsulVersion;
-import registry.common.os.HeapUse;
+import registry.common.os.HeapMonitor;
 import registry.server.Server;
-import registry.server.leader.Members;
+import registry.server.leader.MembershipView;
 
 /** The figures of {@code registry info}, in Consul's sections. */
 final class AgentStats {
@@ -62,7 +62,7 @@ final class AgentStats {
     private static SortedMap<String, String> client(Membership membership) {
         long servers =
                 membership.all().stream()
-                        .filter(peer -> peer.server() && peer.state() == Members.State.ALIVE)
+                        .filter(peer -> peer.server() && peer.state() == MembershipView.State.ALIVE)
                         .count();
         return section("known_servers", servers, "server", false);
     }
@@ -120,7 +120,7 @@ final class AgentStats {
                 "max_procs",
                 processors,
                 "heap_used_percent",
-                HeapUse.ofProcess().percent(),
+                HeapMonitor.ofProcess().percent(),
                 "goroutines",
                 Thread.activeCount(),
                 "os",

@@ -3,7 +3,7 @@ package registry.agent;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import registry.agent.config.AgentConfig;
-import registry.agent.snapshot.FirstServer;
+import registry.agent.snapshot.SnapshotOwnerElection;
 import registry.api.compat.ConsulVersion;
 
 /** A node's tags in gossip. Clients recognise servers by them. Source: Consul 1.9.8. */
@@ -32,7 +32,7 @@ final class MemberTags {
             tags.put("ft_si", "1");
             tags.put("wan_join_port", String.valueOf(config.ports().serfWan()));
             if (config.snapshotAgent() != null) {
-                FirstServer.announce(tags);
+                SnapshotOwnerElection.announce(tags);
             }
         } else {
             tags.put("role", "node");

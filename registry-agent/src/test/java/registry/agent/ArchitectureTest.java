@@ -39,7 +39,7 @@ class ArchitectureTest {
                     .that()
                     .resideOutsideOfPackage("registry.agent.http..")
                     .and()
-                    .doNotHaveFullyQualifiedName("registry.agent.check.Http2")
+                    .doNotHaveFullyQualifiedName("registry.agent.check.Http2Connection")
                     .should()
                     .dependOnClassesThat()
                     .resideInAPackage("org.eclipse.jetty..");

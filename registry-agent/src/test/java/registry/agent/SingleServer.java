@@ -7,18 +7,18 @@ import java.time.Duration;
 import java.util.List;
 import java.util.SortedMap;
 import registry.api.AutopilotConfig;
+import registry.rpc.BodyLimits;
+import registry.rpc.transport.Transport;
 import registry.server.Server;
 import registry.server.autopilot.ClusterConsensus;
 import registry.server.config.AclConfig;
-import registry.rpc.BodyLimits;
 import registry.server.config.ServerConfig;
-import registry.server.leader.Members;
+import registry.server.leader.MembershipView;
 import registry.server.raft.Consensus;
-import registry.server.raft.RaftDisk;
 import registry.server.raft.RaftListener;
+import registry.server.raft.RaftStorage;
 import registry.server.raft.StateMachine;
 import registry.server.storage.NodeStore;
-import registry.rpc.transport.Transport;
 
 /** A real server, {@code n1}, that is a cluster by itself. */
 public final class SingleServer implements AutoCloseable {
@@ -58,7 +58,7 @@ public final class SingleServer implements AutoCloseable {
 
     private Consensus start(ServerConfig config, StateMachine stateMachine) {
         try {
-            RaftDisk disk = new RaftDisk(store, config.dataDir(), config.nodeName());
+            RaftStorage disk = new RaftStorage(store, config.dataDir(), config.nodeName());
             transport = new Transport(disk::clusterId, null);
             return new ClusterConsensus(
                     disk,
@@ -80,7 +80,7 @@ public final class SingleServer implements AutoCloseable {
         store.close();
     }
 
-    private record Alone() implements Members {
+    private record Alone() implements MembershipView {
         @Override
         public List<Peer> all() {
             return List.of();

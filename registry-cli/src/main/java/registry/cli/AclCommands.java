@@ -5,15 +5,15 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import registry.api.json.Json;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Answer;
 import registry.common.client.UrlQuery;
-import registry.api.json.Json;
-import registry.server.acl.policy.Access;
+import registry.server.acl.policy.AccessLevel;
+import registry.server.acl.policy.CompiledPolicy;
+import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Right;
 import registry.server.acl.policy.Rule;
-import registry.server.acl.policy.Rules;
 
 /** Commands of {@code registry acl} beside those that each {@link AclKind} has. */
 final class AclCommands {
@@ -65,7 +65,8 @@ final class AclCommands {
 
     static void setAgentToken(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.arguments().size() != 2) {
-            throw Failure.misuse("Expected two arguments: the type and the SecretID of the token");
+            throw CommandException.misuse(
+                    "Expected two arguments: the type and the SecretID of the token");
         }
         String type = flags.arguments().getFirst();
         agent.putJson(
@@ -135,9 +136,10 @@ final class AclCommands {
     static void check(Flags flags, Terminal terminal, AgentConnection agent) {
         List<String> words = flags.arguments();
         if (words.isEmpty() || words.size() > 2) {
-            throw Failure.misuse("Expected RESOURCE:ACCESS and a name, as service:write web");
+            throw CommandException.misuse(
+                    "Expected RESOURCE:ACCESS and a name, as service:write web");
         }
-        Right right = right(words.getFirst(), words.size() == 2 ? words.get(1) : "");
+        Permission right = right(words.getFirst(), words.size() == 2 ? words.get(1) : "");
         boolean other = flags.isGiven("id") || flags.isGiven("accessor-id");
         String trouble =
                 "Error reading the token of " + (other ? "-id" : "-token or CONSUL_HTTP_TOKEN");
@@ -149,7 +151,7 @@ final class AclCommands {
             all.addAll(Rule.parse(policy.path("Rules").asText()));
         }
         boolean allowed = token.path("AgentACLDefaultPolicy").asText().equals("allow");
-        Rules rules = Rules.of(all, allowed);
+        CompiledPolicy rules = CompiledPolicy.of(all, allowed);
         Rule deciding = rules.deciding(right);
         String source = "the default policy";
         for (JsonNode policy : token.path("ExpandedPolicies")) {
@@ -159,20 +161,20 @@ final class AclCommands {
         }
         String answer = "%s: %s, by %s".formatted(right, rules.allow(right) ? "yes" : "no", source);
         if (!rules.allow(right)) {
-            throw new Failure(answer, 2);
+            throw new CommandException(answer, 2);
         }
         terminal.say(answer);
     }
 
-    private static Right right(String word, String name) {
+    private static Permission right(String word, String name) {
         String[] parts = word.split(":", 2);
         Resource resource = Resource.of(parts[0]).orElse(null);
-        Access access = parts.length == 2 ? Access.of(parts[1]).orElse(null) : null;
-        if (resource == null || access == null || access == Access.DENY) {
-            throw new Failure(
+        AccessLevel access = parts.length == 2 ? AccessLevel.of(parts[1]).orElse(null) : null;
+        if (resource == null || access == null || access == AccessLevel.DENY) {
+            throw new CommandException(
                     "\"%s\" is no right, expected RESOURCE:ACCESS with one of %s and read, list or write"
                             .formatted(word, List.of(Resource.values())));
         }
-        return new Right(resource, access, name);
+        return new Permission(resource, access, name);
     }
 }

@@ -9,10 +9,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import registry.api.json.Json;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Answer;
 import registry.common.client.UrlQuery;
-import registry.api.json.Json;
 
 /**
  * A kind of object of access control, with the commands that each of them has. Source: Consul 1.9.8
@@ -49,7 +49,7 @@ enum AclKind {
         if (this == TOKEN) {
             addToken(body, flags);
         } else if (flags.get("name").isEmpty()) {
-            throw new Failure("Missing require '-name' flag");
+            throw new CommandException("Missing require '-name' flag");
         } else {
             body.put("Name", flags.get("name"));
         }
@@ -59,7 +59,7 @@ enum AclKind {
 
     private static void addToken(ObjectNode body, Flags flags) {
         if (body.deepCopy().without("Description").isEmpty()) {
-            throw new Failure(
+            throw new CommandException(
                     "Cannot create a token without specifying -policy-name, -policy-id, -role-name, -role-id, -service-identity, or -node-identity at least once");
         }
         body.put("AccessorID", flags.get("accessor"))
@@ -89,8 +89,8 @@ enum AclKind {
                     for (JsonNode each : all) {
                         blocks.add(
                                 this == TOKEN
-                                        ? AclText.token(each, meta)
-                                        : AclText.listed(each, meta));
+                                        ? AclFormatter.token(each, meta)
+                                        : AclFormatter.listed(each, meta));
                     }
                     terminal.say(String.join(this == TOKEN ? "\n\n" : "\n", blocks));
                 });
@@ -160,7 +160,7 @@ enum AclKind {
         }
         String name = id.isEmpty() ? flags.get("name") : "";
         if (id.isEmpty() && name.isEmpty()) {
-            throw new Failure(
+            throw new CommandException(
                     this == TOKEN
                             ? "Must specify the -id parameter"
                             : "Must specify either the -id or -name parameters");
@@ -175,7 +175,7 @@ enum AclKind {
         if (found.size() != 1) {
             String count = found.isEmpty() ? "no" : "more than one";
             String which = name.isEmpty() ? id : name;
-            throw new Failure("%s: %s %s \"%s\"".formatted(trouble, count, this, which));
+            throw new CommandException("%s: %s %s \"%s\"".formatted(trouble, count, this, which));
         }
         return found.getFirst();
     }
@@ -187,7 +187,9 @@ enum AclKind {
         } else {
             boolean meta = flags.isOn("meta");
             terminal.say(
-                    this == TOKEN ? AclText.token(object, meta) : AclText.object(object, meta));
+                    this == TOKEN
+                            ? AclFormatter.token(object, meta)
+                            : AclFormatter.object(object, meta));
         }
     }
 
@@ -225,7 +227,7 @@ enum AclKind {
         for (String identity : given(flags, "node-identity")) {
             String[] parts = identity.split(":", -1);
             if (parts.length != 2) {
-                throw new Failure(
+                throw new CommandException(
                         "Malformed -node-identity argument: \"%s\", expected NODE:DATACENTER"
                                 .formatted(identity));
             }

@@ -19,13 +19,13 @@ import java.util.Locale;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import registry.api.compat.GoBool;
+import registry.api.json.Json;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Answer;
 import registry.common.client.UrlQuery;
-import registry.api.compat.GoBool;
 import registry.common.net.GoUrl;
-import registry.api.json.Json;
 import registry.common.os.DurableFiles;
 import registry.common.tls.ClientTls;
 import registry.common.tls.TlsFile;
@@ -56,7 +56,7 @@ final class AgentConnection implements AutoCloseable {
     /**
      * For what asks in its own way.
      *
-     * @throws Failure when the options ask for what can't be done
+     * @throws CommandException when the options ask for what can't be done
      */
     RegistryClient client() {
         if (client == null) {
@@ -68,7 +68,7 @@ final class AgentConnection implements AutoCloseable {
     private RegistryClient connect() {
         for (String option : List.of("namespace", "partition")) {
             if (!List.of("", "default").contains(flags.get(option))) {
-                throw new Failure(
+                throw new CommandException(
                         "-%s=%s: only \"default\" exists".formatted(option, flags.get(option)));
             }
         }
@@ -99,7 +99,7 @@ final class AgentConnection implements AutoCloseable {
         try {
             return Files.readString(Path.of(file)).strip();
         } catch (IOException e) {
-            throw new Failure(
+            throw new CommandException(
                     "%s: error loading token file %s: %s"
                             .formatted(CONNECT_FAILED, file, DurableFiles.reason(e)));
         }
@@ -113,7 +113,7 @@ final class AgentConnection implements AutoCloseable {
                         file("client-cert", "CONSUL_CLIENT_CERT"),
                         file("client-key", "CONSUL_CLIENT_KEY"));
         if ((files.certificate() == null) != (files.key() == null)) {
-            throw new Failure(
+            throw new CommandException(
                     CONNECT_FAILED + ": -client-cert and -client-key: each needs the other");
         }
         return new ClientTls(
@@ -134,7 +134,7 @@ final class AgentConnection implements AutoCloseable {
         String text = terminal.variable(variable);
         Boolean value = text.isEmpty() ? Boolean.valueOf(absent) : GoBool.parse(text);
         if (value == null) {
-            throw new Failure(
+            throw new CommandException(
                     "%s: %s: \"%s\", expected true or false"
                             .formatted(CONNECT_FAILED, variable, text));
         }
@@ -158,7 +158,7 @@ final class AgentConnection implements AutoCloseable {
         } catch (IllegalArgumentException e) {
             // It is no address either.
         }
-        throw new Failure(
+        throw new CommandException(
                 "%s: \"%s\": expected HOST:PORT, http://HOST:PORT, https://HOST:PORT or unix:///PATH"
                         .formatted(CONNECT_FAILED, text));
     }
@@ -169,9 +169,9 @@ final class AgentConnection implements AutoCloseable {
 
     JsonNode getJson(String trouble, String path, UrlQuery urlQuery) {
         try {
-            return PlainJson.read(call(trouble, "GET", path, urlQuery).body());
+            return FastJsonParser.read(call(trouble, "GET", path, urlQuery).body());
         } catch (UncheckedIOException e) {
-            throw new Failure(trouble + ": " + e.getMessage());
+            throw new CommandException(trouble + ": " + e.getMessage());
         }
     }
 
@@ -255,12 +255,13 @@ final class AgentConnection implements AutoCloseable {
             return exchange.with(agent, target);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new Failure("interrupted");
+            throw new CommandException("interrupted");
         } catch (IOException e) {
             String verb = method.charAt(0) + method.substring(1).toLowerCase(Locale.ROOT);
             URI to = agent.agent();
             String why = reason(e, to) + (e instanceof ConnectException ? NO_AGENT : "");
-            throw new Failure("%s: %s \"%s%s\": %s".formatted(trouble, verb, to, target, why));
+            throw new CommandException(
+                    "%s: %s \"%s%s\": %s".formatted(trouble, verb, to, target, why));
         }
     }
 
@@ -269,7 +270,7 @@ final class AgentConnection implements AutoCloseable {
         try {
             Answer answer = client().get("/v1/health/summary", JUDGED);
             if (answer.isOk()) {
-                return PlainJson.read(answer.body());
+                return FastJsonParser.read(answer.body());
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -293,7 +294,7 @@ final class AgentConnection implements AutoCloseable {
     /** The same answer, or the failure that it stands for, with what to do. */
     Answer ok(String trouble, Answer answer) {
         if (answer.status() != 200) {
-            throw new Failure(
+            throw new CommandException(
                     "%s: Unexpected response code: %d (%s)%s"
                             .formatted(trouble, answer.status(), answer.text(), advice(answer)));
         }

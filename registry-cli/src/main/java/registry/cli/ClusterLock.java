@@ -5,7 +5,8 @@ interface ClusterLock {
     /**
      * Acquires the lock. Blocks while others hold it; an interrupt of a virtual thread ends that.
      *
-     * @throws Failure when the state of the lock is unknown, or the key is used for something else
+     * @throws CommandException when the state of the lock is unknown, or the key is used for
+     *     something else
      */
     void acquire() throws InterruptedException;
 

@@ -69,8 +69,8 @@ final class DebugCommand {
         terminal.say("Saved debug archive: " + file);
     }
 
-    private static Failure invalid(String why) {
-        return new Failure("==> Capture validation failed: " + why);
+    private static CommandException invalid(String why) {
+        return new CommandException("==> Capture validation failed: " + why);
     }
 
     /** The answer whatever it is: that an agent does not give one is worth knowing, too. */
@@ -83,7 +83,7 @@ final class DebugCommand {
             boolean text = !answer.header("Content-Type").orElse("").contains("json");
             String suffix = answer.status() != 200 ? ".failed.txt" : text ? ".txt" : ".json";
             write(zip, folder + stem + suffix, answer.body());
-        } catch (Failure e) {
+        } catch (CommandException e) {
             write(zip, folder + stem + ".failed.txt", e.text().getBytes(StandardCharsets.UTF_8));
         }
     }

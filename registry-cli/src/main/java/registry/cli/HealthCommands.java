@@ -6,10 +6,10 @@ import java.time.Duration;
 import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.List;
+import registry.api.json.Json;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Answer;
 import registry.common.client.UrlQuery;
-import registry.api.json.Json;
 
 /**
  * The {@code status}, {@code why} and {@code checks history} commands, which Consul does not have.
@@ -41,14 +41,14 @@ final class HealthCommands {
                             new UrlQuery(),
                             new byte[0],
                             STATUS_TIMEOUT);
-            summary = PlainJson.read(agent.ok(errorPrefix, response).body());
-        } catch (Failure e) {
-            throw new Failure(e.text(), UNKNOWN);
+            summary = FastJsonParser.read(agent.ok(errorPrefix, response).body());
+        } catch (CommandException e) {
+            throw new CommandException(e.text(), UNKNOWN);
         }
         if (flags.isJson()) {
             terminal.sayJson(summary);
         } else {
-            new HealthText(ZonedDateTime.now()).lines(summary).forEach(terminal::say);
+            new HealthFormatter(ZonedDateTime.now()).lines(summary).forEach(terminal::say);
         }
         int code =
                 switch (summary.path("State").asText()) {
@@ -58,7 +58,7 @@ final class HealthCommands {
                     default -> UNKNOWN;
                 };
         if (code != 0) {
-            throw new Failure("", code);
+            throw new CommandException("", code);
         }
     }
 
@@ -75,7 +75,7 @@ final class HealthCommands {
                 agent.getJson(WHY_ERROR, SUMMARY_PATH, new UrlQuery().add("service", service));
         if (!summary.path("Leader").asBoolean()) {
             terminal.complain(
-                    summary.path("Message").asText() + "\n" + HealthText.LAST_KNOWN_STATE);
+                    summary.path("Message").asText() + "\n" + HealthFormatter.LAST_KNOWN_STATE);
         }
         JsonNode allChanges = getOrEmpty(agent, HISTORY_PATH, new UrlQuery().add("limit", "1000"));
         JsonNode changes =
@@ -94,8 +94,8 @@ final class HealthCommands {
                 // Any client can write keys under the prefix, so ignore values that are not JSON.
             }
         }
-        var text = new HealthText(ZonedDateTime.now());
-        new Diagnosis(service, summary, changes, allChanges, reports, text)
+        var text = new HealthFormatter(ZonedDateTime.now());
+        new ServiceDiagnosis(service, summary, changes, allChanges, reports, text)
                 .lines()
                 .forEach(terminal::say);
     }
@@ -111,7 +111,7 @@ final class HealthCommands {
     /** Prints the status changes of a check, oldest first. */
     static void history(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.arguments().size() != 1) {
-            throw Failure.misuse("A single check ID must be specified.");
+            throw CommandException.misuse("A single check ID must be specified.");
         }
         String id = flags.argument();
         String errorPrefix = "Error reading the history of check \"%s\"".formatted(id);

@@ -19,7 +19,7 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
             LockSession.Pairs read = session.read(path, false, index);
             JsonNode pair = read.list().path(0);
             if (!pair.isMissingNode() && !LockSession.hasFlags(pair, FLAGS)) {
-                throw new Failure("Existing key does not match lock use");
+                throw new CommandException("Existing key does not match lock use");
             }
             String holder = pair.path("Session").asText();
             if (!holder.isEmpty() && !holder.equals(session.id())) {
@@ -31,7 +31,7 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
                 return;
             }
             if (session.hasEnded()) {
-                throw new Failure("session ended while waiting");
+                throw new CommandException("session ended while waiting");
             }
             // Another client acquired it first, or the lock-delay is running, whose end wakes no
             // blocking query.
@@ -62,7 +62,7 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
             return true;
         }
         if (!LockSession.hasFlags(pair, FLAGS)) {
-            throw new Failure("Existing key does not match lock use");
+            throw new CommandException("Existing key does not match lock use");
         }
         return pair.path("Session").asText().isEmpty()
                 && session.delete(

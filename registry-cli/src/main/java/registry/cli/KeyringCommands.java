@@ -5,9 +5,9 @@ import java.security.SecureRandom;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import registry.api.json.Json;
 import registry.common.cli.Flags;
 import registry.common.client.UrlQuery;
-import registry.api.json.Json;
 
 /** {@code registry keygen} and {@code registry keyring}: the keys that gossip is encrypted with. */
 final class KeyringCommands {
@@ -35,13 +35,13 @@ final class KeyringCommands {
                 CHANGES.stream().filter(change -> !flags.get(change.flag()).isEmpty()).toList();
         boolean lists = flags.isOn("list") || flags.isOn("list-primary");
         if (changes.size() + (lists ? 1 : 0) > 1) {
-            throw new Failure("Only a single action is allowed");
+            throw new CommandException("Only a single action is allowed");
         }
         if (changes.isEmpty() && !lists) {
-            throw Failure.misuse("");
+            throw CommandException.misuse("");
         }
         if (flags.isOn("local-only") && !lists) {
-            throw new Failure(
+            throw new CommandException(
                     "Error validating local-only: local-only can only be set for list requests");
         }
         var urlQuery =

@@ -16,10 +16,10 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import registry.api.json.Json;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Answer;
 import registry.common.client.UrlQuery;
-import registry.api.json.Json;
 
 /** {@code registry kv}. */
 final class KvCommands {
@@ -32,7 +32,7 @@ final class KvCommands {
         boolean keys = flags.isOn("keys");
         boolean recurse = flags.isOn("recurse");
         if (key.isEmpty() && !keys && !recurse) {
-            throw new Failure("Error! Missing KEY argument");
+            throw new CommandException("Error! Missing KEY argument");
         }
         String separator = flags.get("separator", "/");
         var urlQuery =
@@ -57,7 +57,7 @@ final class KvCommands {
         }
         JsonNode found = find(agent, key, urlQuery);
         if (found.isEmpty() && !keys && !recurse) {
-            throw new Failure("Error! No key exists at: " + key);
+            throw new CommandException("Error! No key exists at: " + key);
         }
         if (flags.isJson()) {
             terminal.sayJson(keys || recurse ? found : found.path(0));
@@ -95,10 +95,10 @@ final class KvCommands {
         List<String> arguments = flags.arguments();
         String key = arguments.isEmpty() ? "" : key(arguments.getFirst());
         if (key.isEmpty()) {
-            throw new Failure("Error! Missing KEY argument");
+            throw new CommandException("Error! Missing KEY argument");
         }
         if (arguments.size() > 2) {
-            throw new Failure(
+            throw new CommandException(
                     "Error! Too many arguments (expected 1 or 2, got %d)"
                             .formatted(arguments.size()));
         }
@@ -106,14 +106,15 @@ final class KvCommands {
         boolean release = flags.isOn("release") && !acquire;
         String session = flags.get("session");
         if ((acquire || release) && session.isEmpty()) {
-            throw new Failure("Error! Missing -session (required with -acquire and -release)");
+            throw new CommandException(
+                    "Error! Missing -session (required with -acquire and -release)");
         }
         byte[] data = arguments.size() == 2 ? terminal.data(arguments.get(1)) : new byte[0];
         if (flags.isOn("base64")) {
             try {
                 data = Base64.getMimeDecoder().decode(data);
             } catch (IllegalArgumentException e) {
-                throw new Failure("Error! Cannot base 64 decode data: " + e.getMessage());
+                throw new CommandException("Error! Cannot base 64 decode data: " + e.getMessage());
             }
         }
         boolean cas = flags.isOn("cas");
@@ -128,7 +129,7 @@ final class KvCommands {
                         ? "Error! Did not write to " + key
                         : "Error! Failed writing data";
         if (!agent.call(trouble, "PUT", path(key), urlQuery, data).text().contains("true")) {
-            throw new Failure(
+            throw new CommandException(
                     acquire
                             ? "Error! Did not acquire lock"
                             : release
@@ -146,22 +147,22 @@ final class KvCommands {
         boolean cas = flags.isOn("cas");
         String index = flags.get("modify-index", "0");
         if (key.isEmpty() && !recurse) {
-            throw new Failure("Error! Missing KEY argument");
+            throw new CommandException("Error! Missing KEY argument");
         }
         if (cas && recurse) {
-            throw new Failure("Cannot specify both -cas and -recurse!");
+            throw new CommandException("Cannot specify both -cas and -recurse!");
         }
         if (cas && index.equals("0")) {
-            throw new Failure(
+            throw new CommandException(
                     "Cannot delete a key that does not exist. Provide a -modify-index greater than than 0.");
         }
         if (!cas && !index.equals("0")) {
-            throw new Failure("Cannot specify -modify-index without -cas!");
+            throw new CommandException("Cannot specify -modify-index without -cas!");
         }
         var urlQuery = new UrlQuery().addIf(cas, "cas", index).addIf(recurse, "recurse", "");
         String trouble = "Error! Did not delete %s %s".formatted(recurse ? "prefix" : "key", key);
         if (!agent.call(trouble, "DELETE", path(key), urlQuery).text().contains("true") && cas) {
-            throw new Failure(trouble + ": CAS failed");
+            throw new CommandException(trouble + ": CAS failed");
         }
         terminal.say(
                 (recurse ? "Success! Deleted keys with prefix: " : "Success! Deleted key: ") + key);
@@ -187,12 +188,12 @@ final class KvCommands {
 
     static void writeAll(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
         if (flags.arguments().size() > 1) {
-            throw new Failure(
+            throw new CommandException(
                     "Error! Too many arguments (expected 1, got %d)"
                             .formatted(flags.arguments().size()));
         }
         if (flags.arguments().isEmpty()) {
-            throw new Failure("Error! Missing DATA argument");
+            throw new CommandException("Error! Missing DATA argument");
         }
         String argument = flags.argument();
         if (!argument.equals("-")) {
@@ -226,7 +227,7 @@ final class KvCommands {
                     write(flags, terminal, agent, entries.nextValue(), isChecked);
                 }
             } catch (JsonProcessingException e) {
-                throw new Failure("Cannot unmarshal data: " + e.getMessage());
+                throw new CommandException("Cannot unmarshal data: " + e.getMessage());
             }
         }
     }
@@ -242,7 +243,7 @@ final class KvCommands {
         try {
             value = Base64.getDecoder().decode(member(entry, "value"));
         } catch (IllegalArgumentException e) {
-            throw new Failure("Error base 64 decoding value: " + e.getMessage());
+            throw new CommandException("Error base 64 decoding value: " + e.getMessage());
         }
         if (isChecked) {
             String number = member(entry, "flags");
@@ -271,7 +272,7 @@ final class KvCommands {
                         READ_FAILED,
                         path(prefix),
                         new UrlQuery().add("recurse", ""),
-                        new ListSplitter(json -> pairs.accept(PlainJson.read(json))));
+                        new JsonArraySplitter(json -> pairs.accept(FastJsonParser.read(json))));
         if (answer.status() != 404) {
             agent.ok(READ_FAILED, answer);
         }
@@ -282,7 +283,7 @@ final class KvCommands {
         Answer answer = agent.send(READ_FAILED, "GET", path(key), urlQuery, new byte[0]);
         return answer.status() == 404
                 ? JsonNodeFactory.instance.arrayNode()
-                : PlainJson.read(agent.ok(READ_FAILED, answer).body());
+                : FastJsonParser.read(agent.ok(READ_FAILED, answer).body());
     }
 
     /** A key as it is typed, without the slash that no key starts with. */

@@ -12,7 +12,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import registry.agent.watch.ScriptHandler;
+import registry.agent.watch.ScriptWatchHandler;
 import registry.common.cli.Flags;
 import registry.common.os.HostEnvironment;
 
@@ -49,7 +49,7 @@ final class LockCommand {
     static void run(Flags flags, Terminal terminal, AgentConnection agent)
             throws InterruptedException {
         if (flags.arguments().size() < 2) {
-            throw new Failure("Key prefix and child command must be specified");
+            throw new CommandException("Key prefix and child command must be specified");
         }
         new LockCommand(terminal, flags.isOn("verbose")).run(flags, agent);
     }
@@ -65,14 +65,14 @@ final class LockCommand {
         String name = flags.get("name", "Consul lock for '%s' at '%s'".formatted(line, prefix));
         boolean shell = !flags.isGiven("shell") || flags.isOn("shell");
         ProcessBuilder child =
-                child(shell ? ScriptHandler.inShell(line) : words, flags.isOn("pass-stdin"));
+                child(shell ? ScriptWatchHandler.inShell(line) : words, flags.isOn("pass-stdin"));
         say(
                 holders == 1
                         ? "Setting up lock at path: " + below + LOCK
                         : "Setting up semaphore (limit %d) at prefix: %s"
                                 .formatted(holders, prefix));
         say("Attempting lock acquisition");
-        try (var _ = new OrderlyEnd(LockSession.GRACE.multipliedBy(2));
+        try (var _ = new GracefulShutdown(LockSession.GRACE.multipliedBy(2));
                 var session = LockSession.begin(agent, name, retries, holders == 1)) {
             ClusterLock lock =
                     holders == 1
@@ -85,7 +85,7 @@ final class LockCommand {
                 say(lock.cleanUp() ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
             }
             if (status != 0 && flags.isOn("child-exit-code")) {
-                throw new Failure("", status);
+                throw new CommandException("", status);
             }
         }
     }
@@ -112,14 +112,16 @@ final class LockCommand {
             acquisition.get(Math.max(patience.toNanos(), ONE_TRY.toNanos()), TimeUnit.NANOSECONDS);
         } catch (ExecutionException e) {
             cleanUpQuietly(lock);
-            throw new Failure(
+            throw new CommandException(
                     "Lock acquisition failed: "
-                            + (e.getCause() instanceof Failure why ? why.text() : e.getCause()));
+                            + (e.getCause() instanceof CommandException why
+                                    ? why.text()
+                                    : e.getCause()));
         } catch (InterruptedException | TimeoutException e) {
             thread.interrupt();
             thread.join();
             cleanUpQuietly(lock);
-            throw new Failure(
+            throw new CommandException(
                     "Shutdown triggered or timeout during lock acquisition\nWho holds it: registry session list");
         }
     }
@@ -129,7 +131,7 @@ final class LockCommand {
         try {
             lock.release();
             lock.cleanUp();
-        } catch (Failure e) {
+        } catch (CommandException e) {
             // The reason for the end was printed already.
         }
     }

@@ -7,9 +7,9 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import registry.api.json.Json;
 import registry.common.client.RegistryClient.Answer;
 import registry.common.client.UrlQuery;
-import registry.api.json.Json;
 
 /** The session that holds a lock, renewed until it is closed. */
 final class LockSession implements AutoCloseable {
@@ -103,7 +103,7 @@ final class LockSession implements AutoCloseable {
         try {
             String path = "/v1/session/" + verb + "/" + id;
             return agent.send("", "PUT", path, new UrlQuery(), new byte[0], RENEWAL);
-        } catch (Failure e) {
+        } catch (CommandException e) {
             return null;
         }
     }
@@ -145,7 +145,7 @@ final class LockSession implements AutoCloseable {
             try {
                 index = look.from(index);
                 left = retries;
-            } catch (Failure e) {
+            } catch (CommandException e) {
                 if (Thread.interrupted()) {
                     throw new InterruptedException();
                 }

@@ -13,14 +13,14 @@ import java.util.stream.Stream;
 import registry.agent.config.AgentFlags;
 import registry.agent.config.ConfigException;
 import registry.agent.log.AgentLog;
-import registry.common.cli.Commands;
-import registry.common.cli.Flags;
-import registry.common.cli.Nearest;
-import registry.common.client.UrlQuery;
 import registry.api.json.Json;
+import registry.common.cli.CommandSpecs;
+import registry.common.cli.Flags;
+import registry.common.cli.SpellingSuggestions;
+import registry.common.client.UrlQuery;
+import registry.common.os.AsyncLogStream;
 import registry.common.os.DurableFiles;
 import registry.common.os.HostEnvironment;
-import registry.common.os.NonBlockingOutput;
 
 /** The entry point of {@code registry}: finds the subcommand and passes its arguments to it. */
 public final class Main {
@@ -40,8 +40,8 @@ public final class Main {
     private static final List<String> KEPT =
             List.of("config", "connect", "exec", "intention", "login", "logout");
 
-    static final Commands COMMANDS =
-            new Commands(Main.class).with("+settings", AgentFlags::options);
+    static final CommandSpecs COMMANDS =
+            new CommandSpecs(Main.class).with("+settings", AgentFlags::options);
 
     /** What a command does. It ends with 0 unless it throws. */
     interface Action {
@@ -67,7 +67,7 @@ public final class Main {
         ACTIONS.put("acl replication", AclCommands::replication);
         ACTIONS.put("acl set-agent-token", AclCommands::setAgentToken);
         ACTIONS.put("acl token clone", AclCommands::cloneToken);
-        ACTIONS.put("agent", AgentCommands::run);
+        ACTIONS.put("agent", OfflineCommands::run);
         ACTIONS.put("catalog datacenters", CatalogCommands::datacenters);
         ACTIONS.put("catalog nodes", CatalogCommands::listNodes);
         ACTIONS.put("catalog services", CatalogCommands::listServices);
@@ -79,7 +79,7 @@ public final class Main {
         ACTIONS.put("exec", MemberCommands::exec);
         ACTIONS.put("force-leave", MemberCommands::forceLeave);
         ACTIONS.put("import", SnapshotCommands::importAll);
-        ACTIONS.put("info", NodeCommands::info);
+        ACTIONS.put("info", LocalAgentCommands::info);
         ACTIONS.put(
                 "intention list",
                 ask("", "Failed to retrieve the intentions list", "GET", "/v1/connect/intentions"));
@@ -95,9 +95,9 @@ public final class Main {
         ACTIONS.put("lock", LockCommand::run);
         ACTIONS.put("login", ask("method", "Error logging in", "POST", "/v1/acl/login"));
         ACTIONS.put("logout", ask("", "Error destroying token", "POST", "/v1/acl/logout"));
-        ACTIONS.put("maint", NodeCommands::maintain);
+        ACTIONS.put("maint", LocalAgentCommands::maintain);
         ACTIONS.put("members", MemberCommands::list);
-        ACTIONS.put("monitor", NodeCommands::monitor);
+        ACTIONS.put("monitor", LocalAgentCommands::monitor);
         ACTIONS.put("operator autopilot get-config", OperatorCommands::autopilotConfig);
         ACTIONS.put("operator autopilot set-config", OperatorCommands::changeAutopilot);
         ACTIONS.put("operator autopilot state", OperatorCommands::autopilotState);
@@ -105,7 +105,7 @@ public final class Main {
         ACTIONS.put("operator raft remove-peer", OperatorCommands::removeRaftPeer);
         ACTIONS.put("operator raft transfer-leader", OperatorCommands::transferLeader);
         ACTIONS.put("operator usage instances", OperatorCommands::usage);
-        ACTIONS.put("reload", NodeCommands::reload);
+        ACTIONS.put("reload", LocalAgentCommands::reload);
         ACTIONS.put("services deregister", ServicesCommands::deregister);
         ACTIONS.put("services register", ServicesCommands::register);
         ACTIONS.put("session destroy", SessionCommands::destroy);
@@ -118,8 +118,8 @@ public final class Main {
         ACTIONS.put("test-cluster", TestClusterCommand::run);
         ACTIONS.put("tls ca create", tls::createAuthority);
         ACTIONS.put("tls cert create", tls::issue);
-        ACTIONS.put("validate", AgentCommands::validate);
-        ACTIONS.put("version", AgentCommands::version);
+        ACTIONS.put("validate", OfflineCommands::validate);
+        ACTIONS.put("version", OfflineCommands::version);
         ACTIONS.put("watch", WatchCommand::run);
         ACTIONS.put("why", HealthCommands::why);
     }
@@ -134,7 +134,7 @@ public final class Main {
         return (flags, terminal, agent) -> {
             String about = flags.get(required);
             if (!required.isEmpty() && about.isEmpty()) {
-                throw new Failure("Missing required '-%s' flag".formatted(required));
+                throw new CommandException("Missing required '-%s' flag".formatted(required));
             }
             String target = path.endsWith("/") ? UrlQuery.path(path, about) : path;
             byte[] body = agent.call(trouble, method, target, new UrlQuery()).body();
@@ -162,7 +162,7 @@ public final class Main {
                 // A virtual thread that compresses a large answer must not hold up all others.
                 System.setProperty("jdk.virtualThreadScheduler.parallelism", "2");
             }
-            NonBlockingOutput.replaceStandardOutputs(AgentLog::dropped);
+            AsyncLogStream.replaceStandardOutputs(AgentLog::dropped);
         }
         int code = run(words);
         // An exit looks for a logger in all jars, which takes longer than asking an agent.
@@ -203,7 +203,7 @@ public final class Main {
         if (!COMMANDS.names().contains(first)) {
             terminal.complain(usage());
             if (!first.isEmpty() && !first.equals("help")) {
-                String meant = Nearest.of(first, COMMANDS.names());
+                String meant = SpellingSuggestions.of(first, COMMANDS.names());
                 terminal.complain(
                         "\n%s: there is no command \"%s\"%s"
                                 .formatted(
@@ -250,10 +250,10 @@ public final class Main {
                 terminal.say(COMMANDS.usage(program, name));
             }
             return 0;
-        } catch (Flags.Misuse e) {
+        } catch (Flags.UsageException e) {
             terminal.complain(String.valueOf(e.getMessage()));
             return 1;
-        } catch (Failure e) {
+        } catch (CommandException e) {
             if (!e.text().isEmpty()) {
                 terminal.complain(e.text());
             }

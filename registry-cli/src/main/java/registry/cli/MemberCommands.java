@@ -8,11 +8,11 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.regex.PatternSyntaxException;
 import java.util.stream.Collectors;
+import registry.api.json.Json;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Answer;
 import registry.common.client.UrlQuery;
-import registry.api.json.Json;
-import registry.common.net.IpText;
+import registry.common.net.IpAddresses;
 
 /** Commands on the members of the cluster. */
 final class MemberCommands {
@@ -44,7 +44,7 @@ final class MemberCommands {
         }
         if (found.isEmpty()) {
             agent.explainNothing();
-            throw new Failure("", NONE_MATCHES);
+            throw new CommandException("", NONE_MATCHES);
         }
         if (!flags.isJson()) {
             boolean detailed = flags.isOn("detailed");
@@ -70,7 +70,7 @@ final class MemberCommands {
                     e.getDescription().startsWith("Unclosed group")
                             ? "missing closing )"
                             : e.getDescription();
-            throw new Failure(
+            throw new CommandException(
                     "Failed to compile status regexp: error parsing regexp: %s: `%s`"
                             .formatted(reason, filter));
         }
@@ -93,7 +93,7 @@ final class MemberCommands {
                     segment.equals(ALL_SEGMENTS) && role.equals("consul") ? "<all>" : "<default>");
         }
         String address =
-                IpText.withPort(member.path("Addr").asText(""), member.path("Port").asInt());
+                IpAddresses.withPort(member.path("Addr").asText(""), member.path("Port").asInt());
         String name = name(member);
         if (detailed) {
             return List.of(
@@ -117,7 +117,7 @@ final class MemberCommands {
 
     static void join(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.arguments().isEmpty()) {
-            throw Failure.misuse("At least one address to join must be specified.");
+            throw CommandException.misuse("At least one address to join must be specified.");
         }
         int joined = 0;
         for (String address : flags.arguments()) {
@@ -128,19 +128,19 @@ final class MemberCommands {
                         UrlQuery.path("/v1/agent/join/", address),
                         new UrlQuery().addIf(flags.isOn("wan"), "wan", "1"));
                 joined++;
-            } catch (Failure e) {
+            } catch (CommandException e) {
                 terminal.complain(e.text());
             }
         }
         if (joined == 0) {
-            throw new Failure("Failed to join any nodes.");
+            throw new CommandException("Failed to join any nodes.");
         }
         terminal.say("Successfully joined cluster by contacting %d nodes.".formatted(joined));
     }
 
     static void leave(Flags flags, Terminal terminal, AgentConnection agent) {
         if (!flags.arguments().isEmpty()) {
-            throw Failure.usageApart(
+            throw CommandException.usageApart(
                     "Error found unexpected args: [%s]"
                             .formatted(String.join(" ", flags.arguments())));
         }
@@ -150,7 +150,7 @@ final class MemberCommands {
 
     static void forceLeave(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.arguments().size() != 1) {
-            throw Failure.misuse("A single node name must be specified to force leave.");
+            throw CommandException.misuse("A single node name must be specified to force leave.");
         }
         agent.call(
                 "Error force leaving",
@@ -161,10 +161,10 @@ final class MemberCommands {
 
     static void event(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.get("name").isEmpty()) {
-            throw Failure.misuse("Event name must be specified");
+            throw CommandException.misuse("Event name must be specified");
         }
         if (flags.arguments().size() > 1) {
-            throw Failure.misuse("Too many command line arguments.");
+            throw CommandException.misuse("Too many command line arguments.");
         }
         var urlQuery = new UrlQuery();
         for (String filter : List.of("node", "service", "tag")) {
@@ -186,7 +186,7 @@ final class MemberCommands {
      */
     static void exec(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.arguments().isEmpty()) {
-            throw new Failure("Must specify a command to execute");
+            throw new CommandException("Must specify a command to execute");
         }
         agent.getJson("Error querying Consul agent", "/v1/agent/self");
         terminal.say("0 / 0 node(s) completed / acknowledged");

@@ -5,10 +5,10 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 import java.util.Locale;
 import java.util.regex.Pattern;
+import registry.api.json.Json;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Answer;
 import registry.common.client.UrlQuery;
-import registry.api.json.Json;
 
 /** {@code registry operator}. */
 final class OperatorCommands {
@@ -63,7 +63,7 @@ final class OperatorCommands {
                 .text()
                 .contains("true")) {
             terminal.say("Configuration could not be atomically updated, please try again");
-            throw new Failure("");
+            throw new CommandException("");
         }
         terminal.say("Configuration updated!");
     }
@@ -169,11 +169,11 @@ final class OperatorCommands {
 
     static void removeRaftPeer(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.get("address").isEmpty() && flags.get("id").isEmpty()) {
-            throw new Failure(
+            throw new CommandException(
                     REMOVE_FAILED + ": an address or id is required for the peer to remove");
         }
         if (!flags.get("address").isEmpty() && !flags.get("id").isEmpty()) {
-            throw new Failure(REMOVE_FAILED + ": cannot give both an address and id");
+            throw new CommandException(REMOVE_FAILED + ": cannot give both an address and id");
         }
         String which = flags.get("id").isEmpty() ? "address" : "id";
         agent.call(

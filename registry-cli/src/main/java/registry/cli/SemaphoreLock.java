@@ -6,8 +6,8 @@ import java.io.UncheckedIOException;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.TreeSet;
-import registry.common.client.UrlQuery;
 import registry.api.json.Json;
+import registry.common.client.UrlQuery;
 
 /**
  * A lock with several holders. Each contender has a key of its own below the prefix. The key {@code
@@ -51,12 +51,12 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
             return new View(read.index(), 0, Set.of(), contenders);
         }
         if (!LockSession.hasFlags(lock, FLAGS)) {
-            throw new Failure("Existing key does not match semaphore use");
+            throw new CommandException("Existing key does not match semaphore use");
         }
         JsonNode content = content(lock);
         int theirs = content.path("Limit").asInt();
         if (theirs != limit) {
-            throw new Failure(
+            throw new CommandException(
                     "semaphore limit conflict (lock: %d, local: %d)".formatted(theirs, limit));
         }
         var holders = new TreeSet<String>();
@@ -69,7 +69,7 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
         try {
             return Json.tree(KvCommands.value(lock));
         } catch (UncheckedIOException e) {
-            throw new Failure("failed to decode lock: " + e.getMessage());
+            throw new CommandException("failed to decode lock: " + e.getMessage());
         }
     }
 
@@ -87,13 +87,13 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
     public void acquire() {
         var query = new UrlQuery().add("acquire", session.id()).add("flags", FLAGS);
         if (!session.write(ownPath(), query, new byte[0])) {
-            throw new Failure("failed to make contender entry");
+            throw new CommandException("failed to make contender entry");
         }
         long index = 0;
         while (true) {
             View view = view(index);
             if (!view.contenders().contains(session.id())) {
-                throw new Failure("session ended while waiting");
+                throw new CommandException("session ended while waiting");
             }
             index = view.index();
             if (view.holders().size() < limit) {

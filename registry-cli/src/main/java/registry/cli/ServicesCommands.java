@@ -11,9 +11,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ServiceDefinition;
+import registry.api.json.Json;
 import registry.common.cli.Flags;
 import registry.common.client.UrlQuery;
-import registry.api.json.Json;
 
 /** {@code registry services}. */
 final class ServicesCommands {
@@ -29,10 +29,12 @@ final class ServicesCommands {
                 Stream.of("address", "id", "kind", "meta", "name", "port", "tag", "tagged-address")
                         .anyMatch(flags::isGiven);
         if (!described && flags.arguments().isEmpty()) {
-            throw new Failure("Service registration requires at least one argument or flags.");
+            throw new CommandException(
+                    "Service registration requires at least one argument or flags.");
         }
         if (described && !flags.arguments().isEmpty()) {
-            throw new Failure("Service registration requires arguments or -name, but not both.");
+            throw new CommandException(
+                    "Service registration requires arguments or -name, but not both.");
         }
         List<JsonNode> bodies = new ArrayList<>();
         if (described) {
@@ -80,7 +82,7 @@ final class ServicesCommands {
         for (String tagged : flags.all("tagged-address")) {
             Matcher parts = TAGGED_ADDRESS.matcher(tagged);
             if (!parts.matches()) {
-                throw new Failure(
+                throw new CommandException(
                         "Invalid tagged address \"%s\", expected tag=address:port"
                                 .formatted(tagged));
             }
@@ -95,10 +97,12 @@ final class ServicesCommands {
     static void deregister(Flags flags, Terminal terminal, AgentConnection agent) {
         String id = flags.get("id");
         if (id.isEmpty() && flags.arguments().isEmpty()) {
-            throw new Failure("Service deregistration requires at least one argument or -id.");
+            throw new CommandException(
+                    "Service deregistration requires at least one argument or -id.");
         }
         if (!id.isEmpty() && !flags.arguments().isEmpty()) {
-            throw new Failure("Service deregistration requires arguments or -id, not both.");
+            throw new CommandException(
+                    "Service deregistration requires arguments or -id, not both.");
         }
         List<String> ids =
                 id.isEmpty()

@@ -19,10 +19,10 @@ import registry.common.client.RegistryClient.Answer;
 import registry.common.client.UrlQuery;
 import registry.common.os.DurableFiles;
 import registry.common.os.PrivateFiles;
-import registry.consul.AgentFiles;
+import registry.consul.ConsulAgentStateReader;
 import registry.consul.ConsulExport;
 import registry.consul.ConsulState;
-import registry.consul.Meta;
+import registry.consul.SnapshotMeta;
 import registry.server.fsm.Fsm;
 import registry.server.raft.SnapshotFile;
 import registry.server.snapshot.ArchiveInfo;
@@ -42,7 +42,7 @@ final class SnapshotCommands {
         Path file = file(flags);
         String format = flags.get("format", "registry");
         if (!format.equals("registry") && !format.equals("consul")) {
-            throw new Failure(
+            throw new CommandException(
                     "Invalid -format \"%s\", expected registry or consul".formatted(format));
         }
         Path partial = Path.of(file + ".unverified");
@@ -55,14 +55,15 @@ final class SnapshotCommands {
             try (InputStream in = Files.newInputStream(partial)) {
                 index = SnapshotArchive.inspect(in).info().index();
             } catch (IOException e) {
-                throw new Failure("Error verifying snapshot file: " + DurableFiles.explain(e));
+                throw new CommandException(
+                        "Error verifying snapshot file: " + DurableFiles.explain(e));
             }
             if (format.equals("consul")) {
                 translate(partial);
             }
             Files.move(partial, file, StandardCopyOption.REPLACE_EXISTING);
         } catch (IOException e) {
-            throw new Failure("Error writing snapshot file: " + DurableFiles.explain(e));
+            throw new CommandException("Error writing snapshot file: " + DurableFiles.explain(e));
         } finally {
             Files.deleteIfExists(partial);
         }
@@ -111,7 +112,7 @@ final class SnapshotCommands {
             AgentConnection agent, Path directory, String datacenter) {
         try {
             if (!ConsulState.isAt(directory)) {
-                throw new Failure(
+                throw new CommandException(
                         "%s: no Consul server has run in the directory %s"
                                 .formatted(RESTORE_FAILED, directory));
             }
@@ -119,7 +120,7 @@ final class SnapshotCommands {
             upload(agent, imported::writeTo);
             return imported.report().text();
         } catch (IOException e) {
-            throw new Failure(RESTORE_FAILED + ": " + DurableFiles.explain(e));
+            throw new CommandException(RESTORE_FAILED + ": " + DurableFiles.explain(e));
         }
     }
 
@@ -162,7 +163,7 @@ final class SnapshotCommands {
                 }
             }
         } catch (IOException e) {
-            throw new Failure("Error reading snapshot: " + DurableFiles.explain(e));
+            throw new CommandException("Error reading snapshot: " + DurableFiles.explain(e));
         }
     }
 
@@ -174,7 +175,7 @@ final class SnapshotCommands {
             if (ConsulState.isAt(file)) {
                 // Of a data directory, index and term are those of the last entry of its log.
                 ConsulState state = ConsulState.open(file);
-                Meta meta = state.meta();
+                SnapshotMeta meta = state.meta();
                 sizes = state.sizes();
                 long size =
                         Files.isDirectory(file)
@@ -198,7 +199,7 @@ final class SnapshotCommands {
                 }
             }
         } catch (IOException e) {
-            throw new Failure("Error reading snapshot: " + DurableFiles.explain(e));
+            throw new CommandException("Error reading snapshot: " + DurableFiles.explain(e));
         }
         var tables =
                 new TextTable(TextTable.WIDE)
@@ -250,7 +251,7 @@ final class SnapshotCommands {
     /** The one argument of the commands on files. */
     private static Path file(Flags flags) {
         if (flags.arguments().isEmpty()) {
-            throw new Failure("Missing FILE argument");
+            throw new CommandException("Missing FILE argument");
         }
         return Path.of(flags.argument());
     }
@@ -258,7 +259,7 @@ final class SnapshotCommands {
     private static Path existing(Flags flags) {
         Path file = file(flags);
         if (!Files.exists(file)) {
-            throw new Failure(
+            throw new CommandException(
                     "Error opening snapshot file: open %s: no such file or directory"
                             .formatted(file));
         }
@@ -270,15 +271,15 @@ final class SnapshotCommands {
             throws IOException {
         Path path = existing(flags);
         boolean hasState = ConsulState.isAt(path);
-        if (!hasState && !AgentFiles.areIn(path)) {
-            throw new Failure(
+        if (!hasState && !ConsulAgentStateReader.areIn(path)) {
+            throw new CommandException(
                     "%s: no Consul has saved anything in %s".formatted(IMPORT_FAILED, path));
         }
         if (hasState) {
             terminal.say(restore(agent, path, flags));
         }
         if (Files.isDirectory(path)) {
-            AgentFiles files = AgentFiles.read(path, Instant.now());
+            ConsulAgentStateReader files = ConsulAgentStateReader.read(path, Instant.now());
             register(terminal, agent, "service", files.services());
             register(terminal, agent, "check", files.checks());
             files.unreadable().forEach(file -> terminal.complain("Left out: " + file));
@@ -292,7 +293,7 @@ final class SnapshotCommands {
             try {
                 agent.putJson(IMPORT_FAILED, "/v1/agent/%s/register".formatted(kind), body);
                 registered++;
-            } catch (Failure e) {
+            } catch (CommandException e) {
                 terminal.complain(
                         "Left out: %s %s: %s".formatted(kind, body.path("ID").asText(), e.text()));
             }

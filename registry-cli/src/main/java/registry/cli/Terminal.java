@@ -90,7 +90,7 @@ record Terminal(InputStream in, PrintStream out, PrintStream err, Map<String, St
         try {
             return DurableFiles.open(Path.of(name));
         } catch (IOException e) {
-            throw new Failure(
+            throw new CommandException(
                     "Error! Failed to read file: open " + name + ": " + DurableFiles.reason(e));
         }
     }

@@ -14,10 +14,10 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Answer;
 import registry.common.client.UrlQuery;
-import registry.api.json.Json;
 import registry.common.os.HostEnvironment;
 
 /** An agent of {@code registry test-cluster}: a process that the test may kill and freeze. */
@@ -90,7 +90,7 @@ final class TestAgent {
             try {
                 process = command.start();
             } catch (IOException e) {
-                throw new Failure(e.toString());
+                throw new CommandException(e.toString());
             }
         }
     }
@@ -98,20 +98,20 @@ final class TestAgent {
     /**
      * Starts the agent, which was killed, and returns when it answers.
      *
-     * @throws Failure when it still runs, or ends at once
+     * @throws CommandException when it still runs, or ends at once
      */
     void startAgain() throws IOException, InterruptedException {
         if (!process.waitFor(1, TimeUnit.SECONDS)) {
-            throw new Failure("it still runs");
+            throw new CommandException("it still runs");
         }
         revive();
         await(() -> call("GET", "/v1/agent/self").isObject());
     }
 
     /**
-     * Waits until a condition holds; while it throws a {@link Failure} it does not.
+     * Waits until a condition holds; while it throws a {@link CommandException} it does not.
      *
-     * @throws Failure with the agent's log, when it has ended or takes three minutes
+     * @throws CommandException with the agent's log, when it has ended or takes three minutes
      */
     void await(BooleanSupplier condition) throws IOException, InterruptedException {
         long end = System.nanoTime() + READY.toNanos();
@@ -123,14 +123,15 @@ final class TestAgent {
                 if (condition.getAsBoolean()) {
                     return;
                 }
-            } catch (Failure notYet) {
+            } catch (CommandException notYet) {
                 why = notYet.text();
             }
             // The condition may have started it.
             runs |= process.isAlive();
             Thread.sleep(PAUSE_MILLIS);
         }
-        throw new Failure("%s is not ready: %s\n%s".formatted(name, why, Files.readString(log)));
+        throw new CommandException(
+                "%s is not ready: %s\n%s".formatted(name, why, Files.readString(log)));
     }
 
     /** Whether so many agents are alive for it, and healthy for the servers. */
@@ -151,7 +152,7 @@ final class TestAgent {
 
     /**
      * @param body none, or an object that becomes JSON
-     * @throws Failure when the agent does not answer, or refuses
+     * @throws CommandException when the agent does not answer, or refuses
      */
     JsonNode call(String method, String path, Object... body) {
         String trouble;
@@ -168,6 +169,6 @@ final class TestAgent {
             Thread.currentThread().interrupt();
             trouble = "interrupted";
         }
-        throw new Failure("%s: %s %s: %s".formatted(name, method, path, trouble));
+        throw new CommandException("%s: %s %s: %s".formatted(name, method, path, trouble));
     }
 }

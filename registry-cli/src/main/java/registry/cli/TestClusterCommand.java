@@ -27,8 +27,8 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
-import registry.common.cli.Flags;
 import registry.api.json.Json;
+import registry.common.cli.Flags;
 import registry.server.config.AclConfig;
 
 /**
@@ -80,7 +80,7 @@ final class TestClusterCommand {
         this.keeper = keeper.outputWriter();
         String made = keeper.inputReader().readLine();
         if (made == null) {
-            throw new Failure("There is no temporary folder");
+            throw new CommandException("There is no temporary folder");
         }
         Path folder = Path.of(made);
         Path settings = folder.resolve("settings.json");
@@ -171,7 +171,8 @@ final class TestClusterCommand {
                 claim.close();
             }
         }
-        throw new Failure("No %d ports in a row are free from 20000 to 32000".formatted(count));
+        throw new CommandException(
+                "No %d ports in a row are free from 20000 to 32000".formatted(count));
     }
 
     /** What the test is told. */
@@ -189,10 +190,11 @@ final class TestClusterCommand {
             } else if (killed != null) {
                 killed.startAgain();
             } else {
-                throw new Failure("expected reset, or start and one of " + agents.keySet());
+                throw new CommandException(
+                        "expected reset, or start and one of " + agents.keySet());
             }
             return description();
-        } catch (Failure e) {
+        } catch (CommandException e) {
             return Map.of("error", command + ": " + e.text());
         }
     }

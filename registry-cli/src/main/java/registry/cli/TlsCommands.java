@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
 import registry.common.cli.Flags;
-import registry.common.net.IpText;
+import registry.common.net.IpAddresses;
 
 /**
  * {@code registry tls}: certificates for port 8300.
@@ -42,10 +42,10 @@ record TlsCommands(Path directory) {
         String prefix = flags.get("domain", "consul") + "-agent-ca";
         for (Path file : List.of(certificate(prefix), key(prefix))) {
             if (Files.exists(file)) {
-                throw new Failure(file + " already exists.");
+                throw new CommandException(file + " already exists.");
             }
         }
-        write(prefix, Authority.create(directory, days(flags, "1825")).own(), terminal);
+        write(prefix, CertificateAuthority.create(directory, days(flags, "1825")).own(), terminal);
     }
 
     void issue(Flags flags, Terminal terminal, AgentConnection agent)
@@ -53,11 +53,11 @@ record TlsCommands(Path directory) {
         requireNoArguments(flags);
         List<Kind> kinds = Stream.of(Kind.values()).filter(kind -> flags.isOn(kind.word)).toList();
         if (kinds.size() != 1) {
-            throw Failure.misuse("Please provide either -server, -client, or -cli");
+            throw CommandException.misuse("Please provide either -server, -client, or -cli");
         }
         Kind kind = kinds.getFirst();
         if (flags.isGiven("node") && kind != Kind.SERVER) {
-            throw new Failure("-node requires -server");
+            throw new CommandException("-node requires -server");
         }
         Duration days = days(flags, "365");
         String datacenter = flags.get("dc", "dc1");
@@ -67,13 +67,14 @@ record TlsCommands(Path directory) {
         for (Path file : List.of(certificate, key)) {
             if (!Files.isReadable(file)) {
                 String why = Files.exists(file) ? "permission denied" : "no such file or directory";
-                throw new Failure("Error reading CA: " + file + ": " + why);
+                throw new CommandException("Error reading CA: " + file + ": " + why);
             }
         }
         List<String> addresses = new ArrayList<>(flags.all("additional-ipaddress"));
         for (String address : addresses) {
-            if (!IpText.isIp(address)) {
-                throw new Failure("-additional-ipaddress: \"%s\" is no address".formatted(address));
+            if (!IpAddresses.isIp(address)) {
+                throw new CommandException(
+                        "-additional-ipaddress: \"%s\" is no address".formatted(address));
             }
         }
         addresses.add("127.0.0.1");
@@ -84,7 +85,7 @@ record TlsCommands(Path directory) {
         }
         names.addAll(flags.all("additional-dnsname"));
         names.add("localhost");
-        var authority = Authority.read(certificate, key, directory);
+        var authority = CertificateAuthority.read(certificate, key, directory);
         terminal.say("==> Using " + certificate + " and " + key);
         write(
                 freePrefix("%s-%s-%s-".formatted(datacenter, kind.word, domain)),
@@ -94,14 +95,14 @@ record TlsCommands(Path directory) {
 
     private static void requireNoArguments(Flags flags) {
         if (!flags.arguments().isEmpty()) {
-            throw Failure.misuse("Unexpected argument: " + flags.arguments().getFirst());
+            throw CommandException.misuse("Unexpected argument: " + flags.arguments().getFirst());
         }
     }
 
     private static Duration days(Flags flags, String absent) {
         long days = Long.parseLong(flags.get("days", absent));
         if (days < 1 || days > 36_500) {
-            throw new Failure("-days: from 1 to 36500");
+            throw new CommandException("-days: from 1 to 36500");
         }
         return Duration.ofDays(days);
     }

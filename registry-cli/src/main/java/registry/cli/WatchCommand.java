@@ -7,12 +7,12 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import registry.agent.config.WatchDefinition;
-import registry.agent.watch.ScriptHandler;
+import registry.agent.watch.ScriptWatchHandler;
 import registry.agent.watch.WatchHandler;
 import registry.agent.watch.WatchLoop;
+import registry.api.compat.GoBool;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient;
-import registry.api.compat.GoBool;
 
 /**
  * {@code registry watch}: runs a program at each change, or shows the present state. Source: Consul
@@ -24,12 +24,12 @@ final class WatchCommand {
     static void run(Flags flags, Terminal terminal, AgentConnection agent)
             throws InterruptedException {
         if (flags.get("type").isEmpty()) {
-            throw Failure.misuse("Watch type must be specified");
+            throw CommandException.misuse("Watch type must be specified");
         }
         var watch = new WatchDefinition(flags.get("type"), parameters(flags));
         Optional<String> fault = watch.fault();
         if (fault.isPresent()) {
-            throw new Failure(fault.get());
+            throw new CommandException(fault.get());
         }
         // An agent that can't be reached at the start is an error; later the watch keeps trying.
         agent.getJson("Error querying Consul agent", "/v1/agent/self");
@@ -48,7 +48,7 @@ final class WatchCommand {
                             })
                     .run();
         } catch (IOException e) {
-            throw new Failure(String.valueOf(e.getMessage()));
+            throw new CommandException(String.valueOf(e.getMessage()));
         }
     }
 
@@ -69,7 +69,7 @@ final class WatchCommand {
         if (flags.isGiven("passingonly")) {
             Boolean passing = GoBool.parse(flags.get("passingonly"));
             if (passing == null) {
-                throw new Failure(
+                throw new CommandException(
                         "Failed to parse passingonly: \"%s\", expected true or false"
                                 .formatted(flags.get("passingonly")));
             }
@@ -85,8 +85,8 @@ final class WatchCommand {
         }
         boolean shell = !flags.isGiven("shell") || flags.isOn("shell");
         var script =
-                new ScriptHandler(
-                        shell ? ScriptHandler.inShell(String.join(" ", child)) : child, null);
+                new ScriptWatchHandler(
+                        shell ? ScriptWatchHandler.inShell(String.join(" ", child)) : child, null);
         return (index, result) -> {
             try {
                 return script.handle(index, result);

@@ -201,7 +201,7 @@ class MainTest {
                         "-join=y",
                         "-dev"),
                 false);
-        var sources = AgentCommands.sources(flags);
+        var sources = OfflineCommands.sources(flags);
         assertThat(sources.devMode()).isTrue();
         assertThat(sources.paths()).containsExactly("d", "f");
         assertThat(sources.flags())

@@ -172,7 +172,7 @@ class TlsCommandsTest {
                 .isEqualTo("rw-------");
         byte[] before = Files.readAllBytes(dir.resolve("consul-agent-ca-key.pem"));
         assertThatThrownBy(TlsCommandsTest::ca)
-                .isInstanceOf(Failure.class)
+                .isInstanceOf(CommandException.class)
                 .hasMessageContaining("consul-agent-ca.pem already exists.");
         assertThat(dir.resolve("consul-agent-ca-key.pem")).hasBinaryContent(before);
     }

@@ -8,9 +8,9 @@ import java.util.Set;
 import registry.common.cli.Flags;
 import registry.common.os.DurableFiles;
 import registry.haproxy.catalog.CatalogWatches;
-import registry.haproxy.config.InputSchema;
-import registry.haproxy.config.RendererConfig;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.ConfigSchema;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.reconcile.ConfigFile;
 import registry.haproxy.reconcile.ConfigRenderer;
 import registry.haproxy.reconcile.PublishedServices;
@@ -24,20 +24,20 @@ final class CheckCommand {
 
     static int run(Flags flags) throws IOException, InterruptedException {
         if (flags.isOn("schema")) {
-            System.out.print(InputSchema.text());
+            System.out.print(ConfigSchema.text());
             return 0;
         }
-        Path file = RendererMain.file(flags);
-        RendererConfig input = RendererMain.read(flags);
+        Path file = HaproxyMain.file(flags);
+        ControllerConfig input = HaproxyMain.read(flags);
         // Mistakes in rules shall be found, too, when no service publishes itself yet.
         Map<String, Set<String>> any = new HashMap<>();
         input.publish()
                 .forEach(rule -> any.put("check-" + any.size(), Set.of(rule.get("tag").asText())));
-        RendererConfig config = PublishedServices.complete(input, any, Map.of());
+        ControllerConfig config = PublishedServices.complete(input, any, Map.of());
         String problem = ConfigFile.refusal(config);
         if (problem != null) {
             System.err.println(file + ": " + problem);
-            return RendererMain.BAD_INPUT;
+            return HaproxyMain.BAD_INPUT;
         }
         System.out.println(file + " is right: services=" + input.services().size());
         var renderer = new ConfigRenderer(config);
@@ -65,7 +65,7 @@ final class CheckCommand {
             boolean refused = why.contains("boolean expression");
             String warning = refused ? "" : "warning: ";
             System.err.println(file + ": " + warning + why);
-            return refused ? RendererMain.BAD_INPUT : 0;
+            return refused ? HaproxyMain.BAD_INPUT : 0;
         }
     }
 }

@@ -4,8 +4,7 @@ import registry.common.cli.HelpPages;
 
 /** Prints the manual page ({@code man}) or the completion for bash, when packages are made. */
 final class ManualPages {
-    static final HelpPages PAGES =
-            new HelpPages(RendererMain.class, RendererMain.COMMANDS, "+input");
+    static final HelpPages PAGES = new HelpPages(HaproxyMain.class, HaproxyMain.COMMANDS, "+input");
 
     private ManualPages() {}
 

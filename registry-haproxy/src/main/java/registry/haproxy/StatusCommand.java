@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import registry.common.cli.Flags;
 import registry.common.os.DurableFiles;
-import registry.haproxy.config.RendererConfig;
+import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.reconcile.Engine;
 import registry.haproxy.reconcile.StatusBoard;
 import registry.haproxy.runtime.RuntimeApi;
@@ -19,7 +19,7 @@ final class StatusCommand {
     private StatusCommand() {}
 
     static int run(Flags flags) throws IOException {
-        RendererConfig config = RendererMain.read(flags);
+        ControllerConfig config = HaproxyMain.read(flags);
         JsonNode report = StatusBoard.read(config.dataDir());
         long pid = report.path("pid").asLong();
         boolean runs = pid != 0 && ProcessHandle.of(pid).map(ProcessHandle::isAlive).orElse(false);
@@ -48,7 +48,7 @@ final class StatusCommand {
         for (JsonNode service : report.path("services")) {
             right &= service(service);
         }
-        return right ? 0 : RendererMain.FAILED;
+        return right ? 0 : HaproxyMain.FAILED;
     }
 
     /** Returns whether HAProxy served just the wanted instances. */

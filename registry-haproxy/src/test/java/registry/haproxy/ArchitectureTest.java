@@ -57,6 +57,7 @@ class ArchitectureTest {
                                     "javax..",
                                     "registry.haproxy..",
                                     "registry.api..",
+                                    "registry.common..",
                                     "com.fasterxml.jackson..",
                                     "org.slf4j..",
                                     "ch.qos.logback..",

@@ -9,10 +9,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import org.junit.jupiter.api.Test;
-import registry.haproxy.config.InputReader;
+import registry.haproxy.config.ConfigReader;
 
 /** HAProxy counts a file descriptor for each slot, whether or not the slot is in use. */
-final class DescriptorLimitTest extends CompanionSite {
+final class DescriptorLimitTest extends ControllerFixture {
     @Test
     void haproxyStartsWhenUnusedSlotsExceedItsDescriptorLimit() throws IOException {
         Path limited = folder.resolve("limited-haproxy");
@@ -26,7 +26,7 @@ final class DescriptorLimitTest extends CompanionSite {
                 text("web: {bind: '127.0.0.1:%d', check: {interval: 1m}}".formatted(frontend))
                         .replace(RealHaproxy.binary(), limited + "\n  max_connections: 30");
 
-        start(InputReader.parse(folder.resolve("input.yaml"), text));
+        start(ConfigReader.parse(folder.resolve("input.yaml"), text));
 
         await().atMost(60, SECONDS).until(() -> loaded() > 0);
         assertThat(file()).contains("server srv200 ").doesNotContain("server srv201 ");

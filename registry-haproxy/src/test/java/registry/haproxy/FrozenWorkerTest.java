@@ -13,7 +13,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /** An old worker that does not respond may still have connections to the old writer. */
-final class FrozenWorkerTest extends CompanionSite {
+final class FrozenWorkerTest extends ControllerFixture {
     @Test
     void closesConnectionsInOtherWorkersAndWithholdsNewWriter() throws Exception {
         try (var first = new BackendServer("one");

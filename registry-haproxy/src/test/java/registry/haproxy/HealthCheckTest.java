@@ -12,7 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** HAProxy's own checks: a slow instance stays in service, and an unchecked one does not enter. */
-final class HealthCheckTest extends CompanionSite {
+final class HealthCheckTest extends ControllerFixture {
     /** A stalled check of this service stays in progress for the rest of the test. */
     private String service(String more) {
         return "web: {bind: '127.0.0.1:%d', check: {path: /health, timeout: 1h}, %s}"

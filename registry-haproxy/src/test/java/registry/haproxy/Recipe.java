@@ -13,8 +13,8 @@ import java.util.Map;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import registry.haproxy.config.InputReader;
-import registry.haproxy.config.RendererConfig;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig;
 
 /**
  * An example configuration from docs/haproxy.md.
@@ -51,7 +51,7 @@ record Recipe(String title, String yaml, String template) {
      * Writes the recipe's files to a directory and returns its configuration. Only the parts that
      * depend on the host are changed: ports, paths, the user, logging and the certificate's name.
      */
-    RendererConfig install(Path folder, URI agent) throws IOException {
+    ControllerConfig install(Path folder, URI agent) throws IOException {
         Map<String, Integer> ports = new HashMap<>();
         var mapper = new YAMLMapper();
         var root = (ObjectNode) mapper.readTree(localize(yaml, folder, ports));
@@ -68,7 +68,7 @@ record Recipe(String title, String yaml, String template) {
         Path files = Files.createDirectories(folder.resolve("haproxy/conf.d")).getParent();
         Files.writeString(files.resolve("haproxy.tmpl"), localize(template, folder, ports));
         Files.writeString(files.resolve("haproxy.cfg"), "global\n    maxconn 100\n");
-        return InputReader.parse(folder.resolve("input.yaml"), mapper.writeValueAsString(root));
+        return ConfigReader.parse(folder.resolve("input.yaml"), mapper.writeValueAsString(root));
     }
 
     private static String localize(String text, Path folder, Map<String, Integer> ports) {

@@ -35,11 +35,11 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
-import registry.haproxy.config.RendererConfig;
-import registry.haproxy.config.RendererConfig.FrontendConfig;
-import registry.haproxy.config.RendererConfig.Route;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
-import registry.haproxy.runtime.Master;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.FrontendConfig;
+import registry.haproxy.config.ControllerConfig.Route;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.runtime.MasterCli;
 
 /**
  * Runs every example of docs/haproxy.md in a real HAProxy with concurrent clients, slow instances
@@ -88,17 +88,17 @@ final class RecipesTest {
         }
         List<BackendServer> backends = new ArrayList<>();
         try (var registry = new StubRegistry()) {
-            RendererConfig config = recipe.install(folder, registry.uri());
+            ControllerConfig config = recipe.install(folder, registry.uri());
             registerInstances(config, registry, backends);
             try (var renderer =
-                    new Renderer(
+                    new HaproxyController(
                             config,
                             true,
                             Redirect.appendTo(folder.resolve("haproxy.log").toFile()))) {
                 renderer.start();
                 await().atMost(120, SECONDS)
                         .untilAsserted(() -> assertAllInstancesUp(renderer, config));
-                sendTraffic(targets(config), Master.of(config.haproxy().masterSocket()));
+                sendTraffic(targets(config), MasterCli.of(config.haproxy().masterSocket()));
             }
         } finally {
             for (BackendServer backend : backends) {
@@ -107,7 +107,7 @@ final class RecipesTest {
         }
     }
 
-    private static void assertAllInstancesUp(Renderer renderer, RendererConfig config) {
+    private static void assertAllInstancesUp(HaproxyController renderer, ControllerConfig config) {
         assertThat(renderer.report().path("inSync").asBoolean())
                 .as("%s", renderer.report())
                 .isTrue();
@@ -118,7 +118,7 @@ final class RecipesTest {
 
     /** Registers instances that match the selectors of every service. */
     private void registerInstances(
-            RendererConfig config, StubRegistry registry, List<BackendServer> backends)
+            ControllerConfig config, StubRegistry registry, List<BackendServer> backends)
             throws IOException {
         Map<String, List<ServiceConfig>> users = new HashMap<>();
         config.services()
@@ -157,7 +157,7 @@ final class RecipesTest {
         }
     }
 
-    private static List<Target> targets(RendererConfig config) {
+    private static List<Target> targets(ControllerConfig config) {
         String template =
                 config.haproxy().template() == null ? "" : config.haproxy().template().text();
         List<Target> targets = new ArrayList<>();
@@ -194,7 +194,7 @@ final class RecipesTest {
     }
 
     private static Target routed(
-            RendererConfig config, String key, String service, String host, String path) {
+            ControllerConfig config, String key, String service, String host, String path) {
         FrontendConfig frontend =
                 config.frontends().stream()
                         .filter(each -> each.key().equals(key))
@@ -216,7 +216,7 @@ final class RecipesTest {
         return Integer.parseInt(bind.replaceFirst("[^:]*:(\\d+).*", "$1"));
     }
 
-    private void sendTraffic(List<Target> targets, Master master) throws Exception {
+    private void sendTraffic(List<Target> targets, MasterCli master) throws Exception {
         Queue<String> failures = new ConcurrentLinkedQueue<>();
         List<Client> clients = new ArrayList<>();
         try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Replacing or renaming a service does not fail the clients of the old one. */
-final class RemovedServiceTest extends CompanionSite {
+final class RemovedServiceTest extends ControllerFixture {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void clientsOfAReplacedServiceFinishTheirRequests(boolean byRestart) throws Exception {

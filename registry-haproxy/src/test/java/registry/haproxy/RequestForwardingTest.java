@@ -18,7 +18,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A request that an old worker forwards is the same as one that the current worker receives. */
-final class RequestForwardingTest extends CompanionSite {
+final class RequestForwardingTest extends ControllerFixture {
     private static final String DEFAULTS =
             """
                 mode http

@@ -12,7 +12,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /** A server that is changed or added at run time behaves like one from the configuration file. */
-final class ServerReuseTest extends CompanionSite {
+final class ServerReuseTest extends ControllerFixture {
     private static String request(Socket client, String headers) throws IOException {
         client.getOutputStream()
                 .write(("GET / HTTP/1.1\r\nHost: x\r\n" + headers + "\r\n").getBytes(US_ASCII));

@@ -9,7 +9,7 @@ import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
 /** Counts the requests that HAProxy sends to each subset of a service. */
-final class TrafficSplitTest extends CompanionSite {
+final class TrafficSplitTest extends ControllerFixture {
     private static final int SAMPLE_SIZE = 200;
 
     private String split(int percent) {

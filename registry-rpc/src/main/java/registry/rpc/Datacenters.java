@@ -13,7 +13,7 @@ public interface Datacenters {
      *
      * @throws ApiException REFUSED when none of that name is known
      */
-    default Router in(String datacenter) {
+    default RetryingServerClient in(String datacenter) {
         throw ApiException.noPathToDatacenter();
     }
 

@@ -16,8 +16,8 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.Member;
-import registry.common.util.Bytes;
-import registry.common.limit.ClientLimit;
+import registry.common.limit.ClientQuota;
+import registry.common.util.ByteArrays;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
 
@@ -103,26 +103,27 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     }
 
     @Override
-    public Answer ask(ServerRequest wanted, Attempts attempts) throws InterruptedException {
+    public ApiResponse ask(ServerRequest wanted, RetryState attempts) throws InterruptedException {
         PeerConnection open = connected();
         long id = IDS.incrementAndGet();
         int patience = attempts.patienceMillis(System.nanoTime());
-        byte[] body = new RpcCodec.Ask(forwards, patience, id, attempts.id(), wanted).bytes();
+        byte[] body =
+                new RpcCodec.RpcRequest(forwards, patience, id, attempts.id(), wanted).bytes();
         boolean isCounted = body.length > MAX_UNCOUNTED_BYTES && !wanted.client().isEmpty();
         try (var _ =
                 isCounted
-                        ? ClientLimit.FORWARDED_REQUESTS.take(wanted.client(), body.length)
+                        ? ClientQuota.FORWARDED_REQUESTS.take(wanted.client(), body.length)
                         : null) {
             return send(open, id, body, wanted, attempts, patience);
         }
     }
 
-    private Answer send(
+    private ApiResponse send(
             PeerConnection open,
             long id,
             byte[] body,
             ServerRequest wanted,
-            Attempts attempts,
+            RetryState attempts,
             int patience)
             throws InterruptedException {
         boolean isWrite = wanted.isWrite();
@@ -140,9 +141,9 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
             return RpcCodec.answer(bytes, out -> fetch(open, id, out));
         } catch (ExecutionException e) {
             Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
-            isPending &= !(cause instanceof PeerConnection.Refused);
+            isPending &= !(cause instanceof PeerConnection.RequestRejectedException);
             throw failure(cause, isWrite);
-        } catch (RpcCodec.Malformed e) {
+        } catch (RpcCodec.MalformedFrameException e) {
             throw failure(e, isWrite);
         } catch (InterruptedException e) {
             if (isWrite) {
@@ -160,14 +161,14 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
 
     private ApiException failure(Throwable cause, boolean isWrite) {
         return switch (cause) {
-            case PeerConnection.Refused refused -> refusal(refused);
+            case PeerConnection.RequestRejectedException refused -> refusal(refused);
             case Throwable _ when isWrite -> unknown(cause);
             case TimeoutException late ->
                     new ApiException(
                             ApiException.Kind.TIMEOUT,
                             "rpc error making call: " + late.getMessage(),
                             late);
-            case RpcCodec.Malformed _ ->
+            case RpcCodec.MalformedFrameException _ ->
                     new ApiException(
                             ApiException.Kind.INTERNAL,
                             "server " + address + " sent an answer that can't be read",
@@ -187,7 +188,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     }
 
     /** Both ends refuse before anything is done, but for an answer that is too large. */
-    private ApiException refusal(PeerConnection.Refused refused) {
+    private ApiException refusal(PeerConnection.RequestRejectedException refused) {
         String text = String.valueOf(refused.getMessage());
         return text.equals("busy") || text.startsWith("no room")
                 ? new ApiException(
@@ -200,7 +201,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     /** The server need not answer a read any more, or not to its end. */
     private static void drop(PeerConnection open, long id) {
         if (open.isOpen()) {
-            open.call(RpcCodec.DROP, Bytes.of(id), GRACE_MILLIS, 0);
+            open.call(RpcCodec.DROP, ByteArrays.of(id), GRACE_MILLIS, 0);
         }
     }
 
@@ -209,16 +210,20 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
         boolean complete = false;
         try {
             while (!complete) {
-                PieceWriter.Piece piece =
+                ChunkWriter.Piece piece =
                         RpcCodec.piece(
-                                open.call(RpcCodec.PIECE, Bytes.of(id), GRACE_MILLIS, ROOM_MILLIS)
+                                open.call(
+                                                RpcCodec.PIECE,
+                                                ByteArrays.of(id),
+                                                GRACE_MILLIS,
+                                                ROOM_MILLIS)
                                         .get());
                 out.write(piece.bytes());
                 complete = piece.last();
             }
         } catch (ExecutionException e) {
             throw new IOException("the server no longer sends its answer", e);
-        } catch (RpcCodec.Malformed e) {
+        } catch (RpcCodec.MalformedFrameException e) {
             throw new IOException("the server sent a malformed chunk of its response", e);
         } catch (InterruptedException e) {
             throw new InterruptedIOException();
@@ -241,14 +246,14 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
             return;
         }
         long begin = System.nanoTime();
-        open.call(RpcCodec.STATUS, Bytes.NONE, STATUS_MILLIS, 0)
+        open.call(RpcCodec.STATUS, ByteArrays.NONE, STATUS_MILLIS, 0)
                 .whenComplete((bytes, error) -> {
                     if (error instanceof TimeoutException) {
                         silent.run();
                     } else if (error == null) {
                         try {
                             status.accept(RpcCodec.status(bytes), System.nanoTime() - begin);
-                        } catch (RpcCodec.Malformed | ApiException e) {
+                        } catch (RpcCodec.MalformedFrameException | ApiException e) {
                             // A server that is broken repeats the error in its next answer.
                         }
                     }

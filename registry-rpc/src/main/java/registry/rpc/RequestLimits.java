@@ -1,7 +1,5 @@
 package registry.rpc;
 
-
-
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -83,20 +81,22 @@ public record RequestLimits(BodyLimits bodies) {
     }
 
     /** Returns the maximum size of the body of an HTTP route, in bytes. */
-    public int maxBodyBytes(Set<Trait> traits) {
-        if (traits.contains(Trait.VALUE_BODY)) {
+    public int maxBodyBytes(Set<RouteFlag> traits) {
+        if (traits.contains(RouteFlag.VALUE_BODY)) {
             return bodies.kvMaxValueSize();
         }
-        return traits.contains(Trait.TXN_BODY) ? bodies.txnMaxReqLen() : bodies.jsonMaxBodySize();
+        return traits.contains(RouteFlag.TXN_BODY)
+                ? bodies.txnMaxReqLen()
+                : bodies.jsonMaxBodySize();
     }
 
     /** Returns the error for a body above {@link #maxBodyBytes}, with Consul's message. */
-    public ApiException bodyTooLarge(Set<Trait> traits, long bytes) {
+    public ApiException bodyTooLarge(Set<RouteFlag> traits, long bytes) {
         String consulDocs = "https://www.consul.io/docs/agent/options.html#";
         String setting =
-                traits.contains(Trait.VALUE_BODY)
+                traits.contains(RouteFlag.VALUE_BODY)
                         ? consulDocs + "kv_max_value_size."
-                        : traits.contains(Trait.TXN_BODY)
+                        : traits.contains(RouteFlag.TXN_BODY)
                                 ? consulDocs + "txn_max_req_len."
                                 : "limits.json_max_body_size";
         return tooLarge(
@@ -139,7 +139,7 @@ public record RequestLimits(BodyLimits bodies) {
             totalBytes += kv.key().length() + valueBytes;
         }
         if (totalBytes > bodies.txnMaxReqLen()) {
-            throw bodyTooLarge(Set.of(Trait.TXN_BODY), totalBytes);
+            throw bodyTooLarge(Set.of(RouteFlag.TXN_BODY), totalBytes);
         }
     }
 

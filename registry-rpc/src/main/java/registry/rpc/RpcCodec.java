@@ -13,7 +13,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.json.Json;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 
 /** Encodes the bodies of RPC frames, which docs/internals/rpc.md describes. */
 public final class RpcCodec {
@@ -47,10 +47,10 @@ public final class RpcCodec {
     private RpcCodec() {}
 
     /** The bytes do not match the type of their frame. */
-    public static final class Malformed extends Exception {
+    public static final class MalformedFrameException extends Exception {
         private static final long serialVersionUID = 1L;
 
-        Malformed(Throwable cause) {
+        MalformedFrameException(Throwable cause) {
             super(cause);
         }
     }
@@ -62,7 +62,7 @@ public final class RpcCodec {
      * @param id the asker's number, by which it may drop the request, and fetch a large answer
      * @param write null for a read, and for a write that is sent once only
      */
-    public record Ask(
+    public record RpcRequest(
             boolean forwarded,
             int patienceMillis,
             long id,
@@ -86,8 +86,8 @@ public final class RpcCodec {
                             }));
             byte[] number =
                     write == null
-                            ? Bytes.NONE
-                            : Bytes.of(write.client(), write.number(), write.oldest());
+                            ? ByteArrays.NONE
+                            : ByteArrays.of(write.client(), write.number(), write.oldest());
             return join(
                     ASK_HEAD,
                     out ->
@@ -102,7 +102,7 @@ public final class RpcCodec {
                     request.body());
         }
 
-        public static Ask of(byte[] bytes) throws Malformed {
+        public static RpcRequest of(byte[] bytes) throws MalformedFrameException {
             return read(
                     bytes,
                     in -> {
@@ -123,11 +123,11 @@ public final class RpcCodec {
                                 (flags & NUMBERED) == 0
                                         ? null
                                         : new RequestId(
-                                                Bytes.text(in),
+                                                ByteArrays.text(in),
                                                 in.getLong(),
                                                 in.getLong(),
                                                 (flags & RETRY) != 0);
-                        return new Ask(
+                        return new RpcRequest(
                                 (flags & FORWARDED) != 0,
                                 patience,
                                 id,
@@ -142,7 +142,7 @@ public final class RpcCodec {
                                         texts.get(2),
                                         (flags & STREAMED) != 0,
                                         texts.get(3),
-                                        (flags & WRITES) == 0 ? null : Bytes.rest(in)));
+                                        (flags & WRITES) == 0 ? null : ByteArrays.rest(in)));
                     });
         }
     }
@@ -184,23 +184,24 @@ public final class RpcCodec {
         return texts;
     }
 
-    private static <T> T read(byte[] bytes, Function<ByteBuffer, T> form) throws Malformed {
+    private static <T> T read(byte[] bytes, Function<ByteBuffer, T> form)
+            throws MalformedFrameException {
         try {
             return form.apply(ByteBuffer.wrap(bytes));
         } catch (ApiException e) {
             throw e;
         } catch (RuntimeException e) {
-            throw new Malformed(e);
+            throw new MalformedFrameException(e);
         }
     }
 
     /** That of a request, by which it is dropped and its answer fetched. */
-    public static long number(byte[] bytes) throws Malformed {
+    public static long number(byte[] bytes) throws MalformedFrameException {
         return read(bytes, ByteBuffer::getLong);
     }
 
-    public static byte[] answer(Answer answer) {
-        Answer.Known known = answer.known();
+    public static byte[] answer(ApiResponse answer) {
+        ApiResponse.QueryMeta known = answer.known();
         int flags =
                 (known.leader() ? KNOWN_LEADER : 0)
                         | (known.filtered() ? FILTERED : 0)
@@ -226,7 +227,8 @@ public final class RpcCodec {
      * @param pieces fetches the body that is not in the answer itself
      * @throws ApiException the error, if it is one
      */
-    public static Answer answer(byte[] bytes, Content pieces) throws Malformed {
+    public static ApiResponse answer(byte[] bytes, StreamingBody pieces)
+            throws MalformedFrameException {
         return read(
                 bytes,
                 in -> {
@@ -240,13 +242,13 @@ public final class RpcCodec {
                     for (int at = 1; at < texts.size(); at += 2) {
                         headers.add(new Header(texts.get(at), texts.get(at + 1)));
                     }
-                    return new Answer(
+                    return new ApiResponse(
                             status,
                             texts.isEmpty() ? null : texts.getFirst(),
-                            Bytes.rest(in),
+                            ByteArrays.rest(in),
                             headers,
                             (flags & IN_PIECES) == 0 ? null : pieces,
-                            new Answer.Known(
+                            new ApiResponse.QueryMeta(
                                     (flags & FILTERED) != 0,
                                     index,
                                     (flags & KNOWN_LEADER) != 0,
@@ -254,25 +256,25 @@ public final class RpcCodec {
                 });
     }
 
-    public static byte[] piece(PieceWriter.Piece piece) {
-        return Bytes.of(FINE, (byte) (piece.last() ? 1 : 0), piece.bytes());
+    public static byte[] piece(ChunkWriter.Piece piece) {
+        return ByteArrays.of(FINE, (byte) (piece.last() ? 1 : 0), piece.bytes());
     }
 
-    public static PieceWriter.Piece piece(byte[] bytes) throws Malformed {
+    public static ChunkWriter.Piece piece(byte[] bytes) throws MalformedFrameException {
         return read(
                 bytes,
                 in -> {
                     requireFine(in);
                     boolean last = in.get() != 0;
-                    return new PieceWriter.Piece(Bytes.rest(in), last);
+                    return new ChunkWriter.Piece(ByteArrays.rest(in), last);
                 });
     }
 
     public static byte[] status(RemoteServer.Status status) {
-        return Bytes.of(FINE, Json.write(status));
+        return ByteArrays.of(FINE, Json.write(status));
     }
 
-    public static RemoteServer.Status status(byte[] bytes) throws Malformed {
+    public static RemoteServer.Status status(byte[] bytes) throws MalformedFrameException {
         return read(
                 bytes,
                 in -> {
@@ -283,13 +285,14 @@ public final class RpcCodec {
     }
 
     public static byte[] error(ApiException error) {
-        return Bytes.of(ERROR, error.kind().name(), error.text().getBytes(StandardCharsets.UTF_8));
+        return ByteArrays.of(
+                ERROR, error.kind().name(), error.text().getBytes(StandardCharsets.UTF_8));
     }
 
     private static void requireFine(ByteBuffer in) {
         if (in.get() != FINE) {
-            ApiException.Kind kind = kind(Bytes.text(in));
-            throw new ApiException(kind, new String(Bytes.rest(in), StandardCharsets.UTF_8));
+            ApiException.Kind kind = kind(ByteArrays.text(in));
+            throw new ApiException(kind, new String(ByteArrays.rest(in), StandardCharsets.UTF_8));
         }
     }
 

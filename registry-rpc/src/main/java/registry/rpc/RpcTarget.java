@@ -1,6 +1,5 @@
 package registry.rpc;
 
-
 /**
  * A server that is asked: this one, or another over its connection. Attempts say for which
  * datacenter, and how long the server may wait for a leader.
@@ -12,10 +11,10 @@ public interface RpcTarget {
      * write, UNKNOWN says that it may have been applied, NO_LEADER and OVERLOADED that it certainly
      * was not.
      */
-    Answer ask(ServerRequest request, Attempts attempts) throws InterruptedException;
+    ApiResponse ask(ServerRequest request, RetryState attempts) throws InterruptedException;
 
     static RpcTarget local(ServerClient serverClient) {
         return (request, attempts) ->
-                CurrentWrite.as(attempts.id(), () -> serverClient.read(request));
+                WriteContext.as(attempts.id(), () -> serverClient.read(request));
     }
 }

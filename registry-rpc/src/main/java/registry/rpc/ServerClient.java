@@ -18,12 +18,12 @@ public interface ServerClient {
         ServerClient serverClient();
 
         @Override
-        default Answer read(ServerRequest request) throws InterruptedException {
+        default ApiResponse read(ServerRequest request) throws InterruptedException {
             return serverClient().read(request);
         }
 
         @Override
-        default @Nullable Answer readNow(ServerRequest request) {
+        default @Nullable ApiResponse readNow(ServerRequest request) {
             return serverClient().readNow(request);
         }
 
@@ -66,10 +66,10 @@ public interface ServerClient {
      * @throws ApiException when refused (the text is for the user), without a leader, or when
      *     overloaded
      */
-    Answer read(ServerRequest request) throws InterruptedException;
+    ApiResponse read(ServerRequest request) throws InterruptedException;
 
     /** Writes for this process itself: {@code value} goes as JSON. */
-    default Answer write(String method, Object value) {
+    default ApiResponse write(String method, Object value) {
         try {
             return read(ServerRequest.write(method, Json.write(value)));
         } catch (InterruptedException e) {
@@ -83,7 +83,7 @@ public interface ServerClient {
      *
      * @throws ApiException TIMEOUT when there is no answer by then
      */
-    default Answer read(ServerRequest request, Duration limit) throws InterruptedException {
+    default ApiResponse read(ServerRequest request, Duration limit) throws InterruptedException {
         var reading = new FutureTask<>(() -> read(request));
         Thread.ofVirtual().name("read").start(reading);
         try {
@@ -101,7 +101,7 @@ public interface ServerClient {
      * The answer, if this process has the state and the answer is short; else null, also for an
      * error. Never blocks.
      */
-    default @Nullable Answer readNow(ServerRequest request) {
+    default @Nullable ApiResponse readNow(ServerRequest request) {
         return null;
     }
 

@@ -1,7 +1,5 @@
 package registry.rpc;
 
-
-
 import java.io.IOException;
 import java.io.OutputStream;
 import java.time.Duration;
@@ -11,8 +9,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.json.Json;
-import registry.common.util.Bytes;
 import registry.api.json.Strings;
+import registry.common.util.ByteArrays;
 
 /**
  * What somebody wants of the servers: a read, and how long it may block until its answer changes,
@@ -27,7 +25,7 @@ import registry.api.json.Strings;
  * @param minIndex block until the index is above this one; 0 answers at once
  * @param maxWait the longest time to block, jitter included; ignored when {@code minIndex} is 0
  * @param token the secret of the caller's token; empty for the anonymous one
- * @param streamed whether a large answer may be a {@link Content}
+ * @param streamed whether a large answer may be a {@link StreamingBody}
  * @param client who asks: how many long reads of one run at a time is limited. Empty for the agent
  *     itself
  * @param body null for a read
@@ -43,13 +41,13 @@ public record ServerRequest(
         boolean streamed,
         String client,
         byte @Nullable [] body)
-        implements Answer.Form {
+        implements ApiResponse.JsonFormat {
     private static final String DATACENTER = "dc";
 
     /** What an agent registers of its own node: the checks say since when they have their state. */
     public static final String CATALOG_REGISTER = "Catalog.Register";
 
-    /** The {@link registry.api.Judgement}; a {@code service} is reported even if it is well. */
+    /** The {@link registry.api.HealthSummary}; a {@code service} is reported even if it is well. */
     public static final String HEALTH_SUMMARY = "Health.Summary";
 
     /** How many rows there are, for the figures of a server. */
@@ -63,10 +61,12 @@ public record ServerRequest(
      */
     public static final String QUERY_RUN = "PreparedQuery.Run";
 
-    /** What the token of the request is given, as {@link registry.server.acl.policy.Grant}. */
+    /**
+     * What the token of the request is given, as {@link registry.server.acl.policy.ResolvedToken}.
+     */
     public static final String ACL_GRANT = "ACL.Grant";
 
-    /** What a server has refused, as {@link registry.server.acl.policy.Refusals.Refusal}. */
+    /** What a server has refused, as {@link registry.server.acl.policy.AclDenials.Refusal}. */
     public static final String ACL_REFUSALS = "ACL.Refusals";
 
     /**
@@ -96,7 +96,7 @@ public record ServerRequest(
                 Consistency.DEFAULT,
                 0,
                 Duration.ZERO,
-                CurrentToken.secret(),
+                TokenContext.secret(),
                 false,
                 "",
                 null);
@@ -189,7 +189,7 @@ public record ServerRequest(
     /** Empty for a read. */
     @Override
     public byte[] body() {
-        return body == null ? Bytes.NONE : body;
+        return body == null ? ByteArrays.NONE : body;
     }
 
     /** {@code value} as JSON in the form that the request wants. */

@@ -25,18 +25,20 @@ class RpcCodecTest {
                     null);
 
     @Test
-    void whatIsReadIsWhatWasWritten() throws RpcCodec.Malformed {
-        var read = new RpcCodec.Ask(true, 5, 6, null, READ);
-        assertThat(RpcCodec.Ask.of(read.bytes())).isEqualTo(read);
+    void whatIsReadIsWhatWasWritten() throws RpcCodec.MalformedFrameException {
+        var read = new RpcCodec.RpcRequest(true, 5, 6, null, READ);
+        assertThat(RpcCodec.RpcRequest.of(read.bytes())).isEqualTo(read);
         var id = new RequestId("client", 7, 3).asRetry();
-        var write = new RpcCodec.Ask(false, 5, 6, id, READ.with("value".getBytes(UTF_8)));
-        assertThat(RpcCodec.Ask.of(write.bytes())).usingRecursiveComparison().isEqualTo(write);
+        var write = new RpcCodec.RpcRequest(false, 5, 6, id, READ.with("value".getBytes(UTF_8)));
+        assertThat(RpcCodec.RpcRequest.of(write.bytes()))
+                .usingRecursiveComparison()
+                .isEqualTo(write);
     }
 
     @Test
-    void anAnswerKeepsItsLines() throws RpcCodec.Malformed {
-        Answer answer = Answer.text(409, "no").with("X-A", "1");
-        var reply = answer.with(new Answer.Known(true, 9, true, 42));
+    void anAnswerKeepsItsLines() throws RpcCodec.MalformedFrameException {
+        ApiResponse answer = ApiResponse.text(409, "no").with("X-A", "1");
+        var reply = answer.with(new ApiResponse.QueryMeta(true, 9, true, 42));
         assertThat(RpcCodec.answer(RpcCodec.answer(reply), out -> {}))
                 .usingRecursiveComparison()
                 .isEqualTo(reply);
@@ -44,10 +46,11 @@ class RpcCodecTest {
 
     @Test
     void aFrameThatIsCutIsRefused() {
-        byte[] whole = new RpcCodec.Ask(false, 1, 2, null, READ).bytes();
+        byte[] whole = new RpcCodec.RpcRequest(false, 1, 2, null, READ).bytes();
         for (int length = 0; length < whole.length; length++) {
             byte[] cut = Arrays.copyOf(whole, length);
-            assertThatThrownBy(() -> RpcCodec.Ask.of(cut)).isInstanceOf(RpcCodec.Malformed.class);
+            assertThatThrownBy(() -> RpcCodec.RpcRequest.of(cut))
+                    .isInstanceOf(RpcCodec.MalformedFrameException.class);
         }
     }
 }

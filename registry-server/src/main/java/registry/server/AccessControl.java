@@ -8,37 +8,37 @@ import org.pcollections.HashTreePMap;
 import org.pcollections.PSortedMap;
 import registry.api.ApiException;
 import registry.api.PreparedQuery;
+import registry.rpc.RouteFlag;
+import registry.rpc.ServerRequest;
 import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.CompiledPolicy;
+import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Right;
-import registry.server.acl.policy.Rules;
 import registry.server.acl.policy.TokenResolver;
 import registry.server.catalog.CatalogTable;
-import registry.server.catalog.HistoryTable;
+import registry.server.catalog.HealthHistoryTable;
 import registry.server.catalog.IndexKeys;
 import registry.server.catalog.Instance;
 import registry.server.kv.KvTable;
 import registry.server.preparedquery.QueryTable;
 import registry.server.raft.Consensus;
-import registry.server.rpc.Handlers;
-import registry.server.rpc.ReadAccess;
-import registry.rpc.ServerRequest;
-import registry.rpc.Trait;
+import registry.server.rpc.AclFilter;
+import registry.server.rpc.EndpointRegistry;
 import registry.server.session.SessionTable;
 import registry.server.state.State;
 import registry.server.state.Table;
 import registry.server.state.TableDef;
 
 /** Finds out who sends a call or a read, and which rows of the state the caller may see. */
-final class AccessControl implements ReadAccess {
+final class AccessControl implements AclFilter {
     private final TokenResolver tokens;
-    private final Handlers handlers;
+    private final EndpointRegistry handlers;
     private final Consensus consensus;
 
     /** Known by its identity too: no text from outside is this object. */
     private final String processToken = UUID.randomUUID().toString();
 
-    AccessControl(TokenResolver tokens, Handlers handlers, Consensus consensus) {
+    AccessControl(TokenResolver tokens, EndpointRegistry handlers, Consensus consensus) {
         this.tokens = tokens;
         this.handlers = handlers;
         this.consensus = consensus;
@@ -84,16 +84,16 @@ final class AccessControl implements ReadAccess {
     /** Tables that are not named here are empty for a caller without all rights. */
     @Override
     public State visible(State state, Authorizer caller, ServerRequest request, Runnable onRow) {
-        if (caller.rules().equals(Rules.ALL)) {
+        if (caller.rules().equals(CompiledPolicy.ALL)) {
             return state;
         }
-        if (handlers.is(Trait.WHOLE, request)) {
+        if (handlers.is(RouteFlag.WHOLE, request)) {
             // Nothing is hidden, but the keys that a transaction examines are counted.
-            var all = new Shown(state, new HashMap<>(state.tables()), onRow);
+            var all = new FilteredTables(state, new HashMap<>(state.tables()), onRow);
             all.only(KvTable.PAIRS, row -> true);
             return all.toState(state.indexes());
         }
-        var shown = new Shown(state, new HashMap<>(), onRow);
+        var shown = new FilteredTables(state, new HashMap<>(), onRow);
         shown.only(CatalogTable.NODES, row -> sees(caller, row.node(), ""));
         boolean namesOnly =
                 request.method().equals("GET /v1/catalog/services")
@@ -103,12 +103,13 @@ final class AccessControl implements ReadAccess {
                 CatalogTable.INSTANCES,
                 row -> namesOnly ? seesName(caller, row) : sees(state, caller, row));
         shown.only(CatalogTable.CHECKS, row -> sees(caller, row.node(), row.serviceName()));
-        shown.only(HistoryTable.CHANGES, row -> sees(caller, row.node(), row.serviceName()));
-        shown.only(KvTable.PAIRS, row -> caller.allows(Right.read(Resource.KEY, row.key())));
-        shown.only(KvTable.TOMBSTONES, row -> caller.allows(Right.read(Resource.KEY, row.key())));
+        shown.only(HealthHistoryTable.CHANGES, row -> sees(caller, row.node(), row.serviceName()));
+        shown.only(KvTable.PAIRS, row -> caller.allows(Permission.read(Resource.KEY, row.key())));
+        shown.only(
+                KvTable.TOMBSTONES, row -> caller.allows(Permission.read(Resource.KEY, row.key())));
         shown.only(
                 SessionTable.SESSIONS,
-                row -> caller.allows(Right.read(Resource.SESSION, row.session().node())));
+                row -> caller.allows(Permission.read(Resource.SESSION, row.session().node())));
         // Whoever knows a query may run it. Its endpoint decides who sees it.
         shown.only(QueryTable.QUERIES, row -> true);
         return shown.toState(indexes(state, caller, request));
@@ -120,24 +121,24 @@ final class AccessControl implements ReadAccess {
      */
     @Override
     public boolean isFiltered(Authorizer caller, ServerRequest request, boolean hidden) {
-        Rules rules = caller.rules();
-        if (rules.equals(Rules.ALL) || rules.isOnlyWarning()) {
+        CompiledPolicy rules = caller.rules();
+        if (rules.equals(CompiledPolicy.ALL) || rules.isOnlyWarning()) {
             return hidden;
         }
         String name = request.name();
-        if (handlers.is(Trait.OF_SERVICE, request)) {
-            return rules.allow(Right.read(Resource.SERVICE, name))
+        if (handlers.is(RouteFlag.OF_SERVICE, request)) {
+            return rules.allow(Permission.read(Resource.SERVICE, name))
                     ? hidden
-                    : rules.grantSomeBelow(Right.read(Resource.NODE, ""));
+                    : rules.grantSomeBelow(Permission.read(Resource.NODE, ""));
         }
         if (request.method().equals("GET /v1/kv/")) {
-            Right keys = Right.read(Resource.KEY, name);
+            Permission keys = Permission.read(Resource.KEY, name);
             boolean many = request.has("keys") || request.has("recurse");
             return many && rules.grantSomeBelow(keys) && !rules.allowBelow(keys);
         }
         return hidden
-                && (!handlers.is(Trait.OF_NODE, request)
-                        || rules.allow(Right.read(Resource.NODE, name)));
+                && (!handlers.is(RouteFlag.OF_NODE, request)
+                        || rules.allow(Permission.read(Resource.NODE, name)));
     }
 
     /** The index of a hidden service would tell that the service exists. */
@@ -145,16 +146,16 @@ final class AccessControl implements ReadAccess {
             State state, Authorizer caller, ServerRequest request) {
         String name = request.name();
         boolean seen =
-                !handlers.is(Trait.OF_SERVICE, request)
-                        || caller.allows(Right.read(Resource.SERVICE, name))
+                !handlers.is(RouteFlag.OF_SERVICE, request)
+                        || caller.allows(Permission.read(Resource.SERVICE, name))
                         || CatalogTable.instancesOf(state, name).stream()
                                 .map(instance -> instance.service().service())
-                                .anyMatch(
-                                        each -> caller.allows(Right.read(Resource.SERVICE, each)));
+                                .anyMatch(each ->
+                                        caller.allows(Permission.read(Resource.SERVICE, each)));
         return seen ? state.indexes() : state.indexes().minus(IndexKeys.service(name));
     }
 
-    private record Shown(State state, Map<TableDef<?>, Table<?>> tables, Runnable onRow) {
+    private record FilteredTables(State state, Map<TableDef<?>, Table<?>> tables, Runnable onRow) {
         <R> void only(TableDef<R> def, Predicate<R> seen) {
             tables.put(
                     def,
@@ -177,14 +178,14 @@ final class AccessControl implements ReadAccess {
     }
 
     private static boolean seesName(Authorizer caller, Instance instance) {
-        return caller.allows(Right.read(Resource.SERVICE, instance.service().service()));
+        return caller.allows(Permission.read(Resource.SERVICE, instance.service().service()));
     }
 
     /**
      * @param service on the node; empty for what belongs to the node itself
      */
     private static boolean sees(Authorizer caller, String node, String service) {
-        return caller.allows(Right.read(Resource.NODE, node))
-                && (service.isEmpty() || caller.allows(Right.read(Resource.SERVICE, service)));
+        return caller.allows(Permission.read(Resource.NODE, node))
+                && (service.isEmpty() || caller.allows(Permission.read(Resource.SERVICE, service)));
     }
 }

@@ -12,13 +12,24 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.CatalogDeregistration;
 import registry.api.HealthCheck;
-import registry.common.os.HeapUse;
+import registry.common.os.HeapMonitor;
+import registry.rpc.ApiResponse;
+import registry.rpc.Freshness;
+import registry.rpc.RequestLimits;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+import registry.rpc.TokenContext;
+import registry.server.acl.AclEndpoint;
+import registry.server.acl.AclReplicator;
+import registry.server.acl.PrimaryDatacenter;
+import registry.server.acl.StateTokenResolver;
 import registry.server.acl.policy.Authorizer;
 import registry.server.acl.policy.DefaultPolicy;
 import registry.server.acl.policy.TokenResolver;
+import registry.server.autopilot.ServerHealthMonitor;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.catalog.CatalogOp;
-import registry.server.catalog.RegistrationRules;
+import registry.server.catalog.RegistrationValidator;
 import registry.server.config.ServerConfig;
 import registry.server.dedup.RetryFence;
 import registry.server.fsm.Fsm;
@@ -28,30 +39,23 @@ import registry.server.health.UiEndpoint;
 import registry.server.health.summary.HealthSummaryEndpoint;
 import registry.server.kv.KvEndpoint;
 import registry.server.leader.CatalogMembers;
-import registry.server.leader.GrowthLimit;
-import registry.server.leader.LeaderDuties;
 import registry.server.leader.LeaderLoop;
-import registry.server.leader.LeaderLoop.Duty;
-import registry.server.leader.Members;
+import registry.server.leader.LeaderLoop.LeaderTask;
+import registry.server.leader.LeaderTasks;
+import registry.server.leader.MembershipView;
+import registry.server.leader.MemoryAdmissionControl;
 import registry.server.leader.NodeTokenBinder;
 import registry.server.leader.RepeatedTagsLimit;
 import registry.server.leader.SerfHealthReconciler;
-import registry.server.autopilot.Autopilot;
 import registry.server.operator.OperatorEndpoint;
 import registry.server.preparedquery.QueryEndpoint;
 import registry.server.raft.Consensus;
 import registry.server.raft.StateMachine;
-import registry.rpc.Answer;
-import registry.server.rpc.BlockingReads;
-import registry.rpc.CurrentToken;
+import registry.server.rpc.BlockingQueries;
+import registry.server.rpc.EndpointRegistry;
 import registry.server.rpc.FieldLimits;
-import registry.rpc.Freshness;
-import registry.server.rpc.Handlers;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
-import registry.rpc.RequestLimits;
-import registry.rpc.ServerClient;
-import registry.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
 import registry.server.session.SessionEndpoint;
 import registry.server.session.SessionTimers;
@@ -60,10 +64,6 @@ import registry.server.snapshot.SnapshotEndpoint;
 import registry.server.state.State;
 import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
-import registry.server.acl.AclEndpoint;
-import registry.server.acl.Primary;
-import registry.server.acl.TokenCopier;
-import registry.server.acl.Tokens;
 import registry.server.txn.TxnEndpoint;
 
 /** One server: wires state, consensus, endpoints and the leader's duties, and answers for them. */
@@ -85,10 +85,10 @@ public final class Server implements ServerClient, AutoCloseable {
 
     private final StateStore store;
     private final Consensus consensus;
-    private final BlockingReads blockingReads;
+    private final BlockingQueries blockingReads;
     private final LeaderLoop leader;
     private final HealthSummaryEndpoint judgements;
-    private final Handlers handlers;
+    private final EndpointRegistry handlers;
     private final AccessControl access;
 
     /** Proposes the commands of the leader's duties, of restores and of ACL replication. */
@@ -103,7 +103,7 @@ public final class Server implements ServerClient, AutoCloseable {
     private final Proposer requestProposer;
 
     /** Null in a datacenter with tokens of its own. */
-    private volatile @Nullable TokenCopier copier;
+    private volatile @Nullable AclReplicator copier;
 
     /** Wakes the leader's duties. */
     private final Semaphore signals = new Semaphore(0);
@@ -116,7 +116,7 @@ public final class Server implements ServerClient, AutoCloseable {
     public Server(
             ServerConfig config,
             Function<StateMachine, Consensus> consensus,
-            Members members,
+            MembershipView members,
             LongSupplier nanoTime,
             Consumer<String> halt) {
         this(
@@ -132,23 +132,23 @@ public final class Server implements ServerClient, AutoCloseable {
             ServerConfig config,
             TokenResolver tokens,
             Function<StateMachine, Consensus> consensus,
-            Members members,
+            MembershipView members,
             LongSupplier nanoTime,
             Consumer<String> halt) {
-        store = new StateStore(new StateWatches(BlockingReads::wake));
-        var answers = BlockingReads.cache();
-        HeapUse heap = HeapUse.ofProcess();
+        store = new StateStore(new StateWatches(BlockingQueries::wake));
+        var answers = BlockingQueries.cache();
+        HeapMonitor heap = HeapMonitor.ofProcess();
         var fsm = new Fsm(store, nanoTime, signals::release, answers::clear, halt, heap);
         this.consensus = consensus.apply(fsm);
         var log = new LogProposer(this.consensus, fsm, System::currentTimeMillis);
-        proposer = waking(new GrowthLimit(log, store, this.consensus, heap));
+        proposer = waking(new MemoryAdmissionControl(log, store, this.consensus, heap));
         requestProposer = FieldLimits.enforcedOn(new RepeatedTagsLimit(proposer, store));
-        handlers = new Handlers(new RequestLimits(config.limits()));
+        handlers = new EndpointRegistry(new RequestLimits(config.limits()));
         sessionTimers = new SessionTimers(store, fsm::time);
         retryFence = new RetryFence(store::current, log::propose);
         allowsAnonymous =
                 !config.acl().enabled() || config.acl().defaultPolicy() != DefaultPolicy.DENY;
-        var rules = new RegistrationRules(config.datacenter(), config.typeOf());
+        var rules = new RegistrationValidator(config.datacenter(), config.typeOf());
         handlers.add(CatalogEndpoint.ROUTES, new CatalogEndpoint(requestProposer, rules));
         handlers.add(
                 SnapshotEndpoint.ROUTES,
@@ -159,7 +159,7 @@ public final class Server implements ServerClient, AutoCloseable {
                         config.datacenter(),
                         config.nodeName()));
         var autopilot =
-                new Autopilot(
+                new ServerHealthMonitor(
                         store,
                         this.consensus,
                         members,
@@ -181,7 +181,7 @@ public final class Server implements ServerClient, AutoCloseable {
         handlers.add(HealthSummaryEndpoint.ROUTES, judgements);
         registerOthers(config, members, rules);
         access = new AccessControl(tokens, handlers, this.consensus);
-        blockingReads = new BlockingReads(store, this.consensus, handlers::read, answers, access);
+        blockingReads = new BlockingQueries(store, this.consensus, handlers::read, answers, access);
         var catalogMembers =
                 new CatalogMembers(
                         members, store, this.consensus, config.acl().enabled(), nanoTime);
@@ -193,22 +193,25 @@ public final class Server implements ServerClient, AutoCloseable {
                         config.nodeName(),
                         config.reconnectTimeout(),
                         nanoTime);
-        var due = new LeaderDuties(store, proposer, fsm::time);
+        var due = new LeaderTasks(store, proposer, fsm::time);
         var duties =
                 new ArrayList<>(
                         List.of(
-                                new Duty(
+                                new LeaderTask(
                                         "members",
                                         term -> catalogMembers.limitDelay(reconciler.run(term))),
-                                new Duty("tombstones", _ -> due.reapTombstones(TOMBSTONE_TTL)),
+                                new LeaderTask(
+                                        "tombstones", _ -> due.reapTombstones(TOMBSTONE_TTL)),
                                 due.endSessions(sessionTimers),
-                                new Duty("restores", _ -> due.reapRestores()),
-                                new Duty("autopilot", autopilot::run)));
+                                new LeaderTask("restores", _ -> due.reapRestores()),
+                                new LeaderTask("autopilot", autopilot::run)));
         if (config.acl().enabled()) {
             String management = config.acl().initialManagement();
-            duties.add(new Duty("tokens", _ -> due.keepTokens(management)));
+            duties.add(new LeaderTask("tokens", _ -> due.keepTokens(management)));
             if (config.acl().trustsMembers()) {
-                duties.add(new Duty("nodes", new NodeTokenBinder(store, proposer, members)::run));
+                duties.add(
+                        new LeaderTask(
+                                "nodes", new NodeTokenBinder(store, proposer, members)::run));
             }
         }
         leader = new LeaderLoop(fsm::leadingTerm, signals, duties, blockingReads::leadershipLost);
@@ -218,7 +221,8 @@ public final class Server implements ServerClient, AutoCloseable {
     }
 
     /** The endpoints that nothing else here needs. */
-    private void registerOthers(ServerConfig config, Members members, RegistrationRules rules) {
+    private void registerOthers(
+            ServerConfig config, MembershipView members, RegistrationValidator rules) {
         boolean listsKeys = config.acl().keyListPolicy();
         handlers.add(KvEndpoint.ROUTES, new KvEndpoint(requestProposer, listsKeys));
         handlers.add(HealthEndpoint.ROUTES, new HealthEndpoint());
@@ -254,16 +258,18 @@ public final class Server implements ServerClient, AutoCloseable {
      * Agents make the tokens of their nodes themselves. If anybody can join the gossip, only that
      * of this process gives a right.
      */
-    private static Tokens tokens(ServerConfig config, Members members) {
-        return new Tokens(
+    private static StateTokenResolver tokens(ServerConfig config, MembershipView members) {
+        return new StateTokenResolver(
                 config.datacenter(),
                 config.acl().defaultPolicy(),
                 digest ->
                         members.all().stream()
-                                .filter(peer -> peer.state() != Members.State.LEFT)
-                                .filter(peer -> digest.equals(peer.facts().get(Tokens.NODE_FACT)))
+                                .filter(peer -> peer.state() != MembershipView.State.LEFT)
+                                .filter(peer ->
+                                        digest.equals(
+                                                peer.facts().get(StateTokenResolver.NODE_FACT)))
                                 .map(peer ->
-                                        new Tokens.Claim(
+                                        new StateTokenResolver.Claim(
                                                 peer.name(),
                                                 peer.id(),
                                                 config.acl().trustsMembers()
@@ -291,8 +297,8 @@ public final class Server implements ServerClient, AutoCloseable {
     }
 
     /** Takes over the tokens of another datacenter. To be called before anybody asks. */
-    public void follow(Primary primary) {
-        copier = new TokenCopier(primary, store, proposer, consensus::isReadyLeader);
+    public void follow(PrimaryDatacenter primary) {
+        copier = new AclReplicator(primary, store, proposer, consensus::isReadyLeader);
     }
 
     /** The secret of a token that allows this process to read everything here. */
@@ -300,23 +306,23 @@ public final class Server implements ServerClient, AutoCloseable {
         return access.processToken();
     }
 
-    Handlers handlers() {
+    EndpointRegistry handlers() {
         return handlers;
     }
 
     @Override
-    public Answer read(ServerRequest request) throws InterruptedException {
+    public ApiResponse read(ServerRequest request) throws InterruptedException {
         return request.isWrite() ? write(request) : blockingReads.read(request);
     }
 
-    private Answer write(ServerRequest request) throws InterruptedException {
+    private ApiResponse write(ServerRequest request) throws InterruptedException {
         State state = store.current();
         boolean mayUseLog = false;
-        Answer answer;
+        ApiResponse answer;
         try {
             Authorizer caller = access.resolve(state, request.token());
             mayUseLog = allowsAnonymous || !caller.accessor().equals(Authorizer.ANONYMOUS);
-            answer = CurrentToken.as(request.token(), () -> handlers.write(state, caller, request));
+            answer = TokenContext.as(request.token(), () -> handlers.write(state, caller, request));
         } catch (ApiException e) {
             if (e.kind().isRejection()) {
                 retryFence.confirm(e, mayUseLog);
@@ -330,7 +336,7 @@ public final class Server implements ServerClient, AutoCloseable {
     }
 
     @Override
-    public @Nullable Answer readNow(ServerRequest request) {
+    public @Nullable ApiResponse readNow(ServerRequest request) {
         return blockingReads.readNow(request);
     }
 

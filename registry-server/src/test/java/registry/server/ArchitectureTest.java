@@ -30,7 +30,7 @@ class ArchitectureTest {
 
     @ArchTest
     static final ArchRule packagesHaveNoCycles =
-            slices().matching("registry.server.(*)..").should().beFreeOfCycles();
+            slices().matching("registry.server.(**)").should().beFreeOfCycles();
 
     /** The root package wires the others. */
     @ArchTest
@@ -53,6 +53,7 @@ class ArchitectureTest {
                                     "java..",
                                     "registry.server.state..",
                                     "registry.api..",
+                                    "registry.common..",
                                     "org.pcollections..",
                                     "com.fasterxml.jackson..",
                                     "org.jspecify.."));
@@ -63,7 +64,7 @@ class ArchitectureTest {
                     .that()
                     .resideInAnyPackage(
                             "registry.server.catalog..",
-                            "registry.server.health..",
+                            "registry.server.health",
                             "registry.server.kv..",
                             "registry.server.preparedquery..",
                             "registry.server.session..",
@@ -197,7 +198,7 @@ class ArchitectureTest {
                                 type ->
                                         type.getName()
                                                 .matches(
-                                                        "registry\\.server\\.\\w+\\.(\\w+(Tables?|Op|Changes|Steps)|LockDelay|Tombstone)(\\$.*)?")))
+                                                        "registry\\.server\\.\\w+\\.(\\w+(Tables?|Op|Changes)|TxnExecutor|LockDelay|Tombstone)(\\$.*)?")))
                 .as("lie on the FSM's path");
     }
 }

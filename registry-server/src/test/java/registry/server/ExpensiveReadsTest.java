@@ -11,13 +11,13 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
-import registry.common.limit.ClientLimit;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.Rule;
-import registry.server.acl.policy.Rules;
-import registry.server.config.AclConfig;
-import registry.rpc.CurrentToken;
+import registry.common.limit.ClientQuota;
 import registry.rpc.ServerRequest;
+import registry.rpc.TokenContext;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.CompiledPolicy;
+import registry.server.acl.policy.Rule;
+import registry.server.config.AclConfig;
 
 /** Verifies that reads which examine many hidden rows are throttled per client. */
 class ExpensiveReadsTest {
@@ -26,7 +26,7 @@ class ExpensiveReadsTest {
     private static final Authorizer ANONYMOUS =
             new Authorizer(
                     Authorizer.ANONYMOUS,
-                    Rules.of(Rule.parse("key \"k/0\" { policy = \"read\" }"), false));
+                    CompiledPolicy.of(Rule.parse("key \"k/0\" { policy = \"read\" }"), false));
 
     private static TestServer test;
 
@@ -45,7 +45,7 @@ class ExpensiveReadsTest {
                      "Checks": [{"CheckID": "c", "ServiceID": "web"}]}
                     """
                             .formatted(i);
-            CurrentToken.as("root", () -> test.put(key, "x") && test.register(node));
+            TokenContext.as("root", () -> test.put(key, "x") && test.register(node));
         }
     }
 
@@ -64,8 +64,8 @@ class ExpensiveReadsTest {
     }
 
     /** Takes all permits of the flooder, as its other reads would. */
-    private static ClientLimit.Permit occupy() throws InterruptedException {
-        return ClientLimit.LONG_READS_PER_CLIENT.take(FLOODER, Long.MAX_VALUE);
+    private static ClientQuota.Permit occupy() throws InterruptedException {
+        return ClientQuota.LONG_READS_PER_CLIENT.take(FLOODER, Long.MAX_VALUE);
     }
 
     static Stream<ServerRequest> expensiveReads() {
@@ -97,7 +97,7 @@ class ExpensiveReadsTest {
         ServerRequest nodes = read("GET /v1/catalog/nodes", "").askedBy(FLOODER);
         TestServer.get(test.ask(nodes));
         assertThat(test.server.readNow(nodes)).isNotNull();
-        CurrentToken.as("root", () -> test.register("{\"Node\": \"new\", \"Address\": \"x\"}"));
+        TokenContext.as("root", () -> test.register("{\"Node\": \"new\", \"Address\": \"x\"}"));
         assertThat(test.server.readNow(nodes)).isNull();
         try (var _ = occupy()) {
             assertThat(test.ask(nodes)).isNotDone();

@@ -16,7 +16,7 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import registry.api.json.GoNames;
+import registry.api.json.ConsulNamingStrategy;
 
 /**
  * Generates JSON for any record type by reflection. Most fields are absent or have a valid value,
@@ -126,7 +126,7 @@ final class ExtremeJson {
     }
 
     String object(Class<?> type) {
-        return object(type, GoNames::of);
+        return object(type, ConsulNamingStrategy::of);
     }
 
     String object(Class<?> type, Function<RecordComponent, String> naming) {

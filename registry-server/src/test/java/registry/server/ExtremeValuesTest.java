@@ -40,19 +40,19 @@ import registry.api.PreparedQuery;
 import registry.api.Session;
 import registry.api.Txn;
 import registry.api.json.Json;
+import registry.rpc.ApiResponse;
+import registry.rpc.RequestId;
+import registry.rpc.RouteFlag;
+import registry.rpc.ServerRequest;
 import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
 import registry.server.dedup.DedupOp;
 import registry.server.dedup.RejectOp;
-import registry.rpc.RequestId;
 import registry.server.fsm.CommandTypes;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
 import registry.server.raft.StateMachine;
-import registry.rpc.Answer;
-import registry.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
-import registry.rpc.Trait;
 import registry.server.snapshot.RestoreOp;
 import registry.server.snapshot.SnapshotEndpoint;
 import registry.server.state.Op;
@@ -270,7 +270,7 @@ class ExtremeValuesTest {
         ServerRequest request = ServerRequest.now(route.name(), name(route), parameters(route));
         request = route.write() == null ? request : request.with(body(route).getBytes(UTF_8));
         boolean restricted = route.write() == null && json.pick(List.of(true, false, false));
-        Answer response;
+        ApiResponse response;
         try {
             response =
                     test.server.read(
@@ -341,7 +341,9 @@ class ExtremeValuesTest {
     private String body(ServerRoute<?> route) {
         Class<?> type = BODIES.get(route.name());
         if (type == null) {
-            return route.traits().contains(Trait.VALUE_BODY) ? json.pick(ExtremeJson.STRINGS) : "";
+            return route.traits().contains(RouteFlag.VALUE_BODY)
+                    ? json.pick(ExtremeJson.STRINGS)
+                    : "";
         }
         return type == Authorization.class ? "[" + json.object(type) + "]" : json.object(type);
     }
@@ -351,7 +353,7 @@ class ExtremeValuesTest {
         json.setExtremeRate(json.pick(EXTREME_RATES));
         String report =
                 json.object(
-                        Class.forName("registry.server.health.summary.CompanionReport"),
+                        Class.forName("registry.server.health.summary.HaproxyReport"),
                         RecordComponent::getName);
         var write =
                 new KvWrite(

@@ -14,10 +14,10 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import registry.api.KvWrite;
-import registry.server.catalog.HistoryTable;
-import registry.server.fsm.Fsm;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
+import registry.server.catalog.HealthHistoryTable;
+import registry.server.fsm.Fsm;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
 import registry.server.state.TableDef;
@@ -251,14 +251,14 @@ class IndexRulesTest {
         long seed = Long.getLong("registry.seed", 1);
         var random = new SplittableRandom(seed);
         List<ServerRequest> questions = RandomWrites.questions();
-        Map<ServerRequest, Answer> known = new LinkedHashMap<>();
+        Map<ServerRequest, ApiResponse> known = new LinkedHashMap<>();
         for (ServerRequest question : questions) {
             known.put(question, test.server.read(question));
         }
         try (var other = new TestServer()) {
             for (int round = 0; round < 300; round++) {
                 ServerRequest held = questions.get(random.nextInt(questions.size()));
-                Answer before = known.get(held);
+                ApiResponse before = known.get(held);
                 var waiting = test.ask(held.waiting(before.index(), held.maxWait()));
                 for (int i = random.nextInt(8); i >= 0; i--) {
                     RandomWrites.make(test, random);
@@ -267,9 +267,9 @@ class IndexRulesTest {
                 test.consensus.applier().snapshot().writeTo(out);
                 other.consensus.applier().load(new ByteArrayInputStream(out.toByteArray()));
                 for (ServerRequest question : questions) {
-                    Answer now = test.server.read(question);
-                    Answer was = known.put(question, now);
-                    Answer anew = other.server.read(question);
+                    ApiResponse now = test.server.read(question);
+                    ApiResponse was = known.put(question, now);
+                    ApiResponse anew = other.server.read(question);
                     String what = "seed %d, round %d: %s".formatted(seed, round, question);
                     assertThat(now.body()).as(what).isEqualTo(anew.body());
                     assertThat(now.index()).as(what).isEqualTo(anew.index());
@@ -292,7 +292,7 @@ class IndexRulesTest {
         test.consensus.applier().snapshot().writeTo(out);
         State state = new StateCodec(Fsm.TABLES).read(new ByteArrayInputStream(out.toByteArray()));
         List<TableDef<?>> tables = new ArrayList<>(Fsm.TABLES);
-        tables.remove(HistoryTable.CHANGES);
+        tables.remove(HealthHistoryTable.CHANGES);
         out.reset();
         new StateCodec(tables).write(state, out);
         return out.size();

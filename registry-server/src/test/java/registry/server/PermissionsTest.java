@@ -21,14 +21,14 @@ import registry.api.ApiException;
 import registry.api.KvWrite;
 import registry.api.Session;
 import registry.api.json.Json;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.DefaultPolicy;
-import registry.server.acl.policy.Refusals;
-import registry.server.acl.policy.Rule;
-import registry.server.acl.policy.Rules;
-import registry.server.config.AclConfig;
-import registry.rpc.CurrentToken;
 import registry.rpc.ServerRequest;
+import registry.rpc.TokenContext;
+import registry.server.acl.policy.AclDenials;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.CompiledPolicy;
+import registry.server.acl.policy.DefaultPolicy;
+import registry.server.acl.policy.Rule;
+import registry.server.config.AclConfig;
 import registry.server.state.State;
 
 /**
@@ -79,7 +79,7 @@ class PermissionsTest {
         return new Case(
                 request.method(),
                 List.of(needs),
-                test -> TestServer.write(test.server, request.withToken(CurrentToken.secret())),
+                test -> TestServer.write(test.server, request.withToken(TokenContext.secret())),
                 "");
     }
 
@@ -234,7 +234,7 @@ class PermissionsTest {
         int count = cases().size();
         for (int i = 0; i < count; i++) {
             try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
-                CurrentToken.as(ALL, () -> fill(test));
+                TokenContext.as(ALL, () -> fill(test));
                 Case asked = cases().get(i);
                 covered.add(asked.method());
                 offered.addAll(test.server.handlers().names());
@@ -248,7 +248,7 @@ class PermissionsTest {
     }
 
     private static Authorizer resolve(State state, String rules) {
-        return new Authorizer("accessor", Rules.of(Rule.parse(rules), false));
+        return new Authorizer("accessor", CompiledPolicy.of(Rule.parse(rules), false));
     }
 
     private static void check(TestServer test, Case asked, List<String> wrong) {
@@ -285,7 +285,7 @@ class PermissionsTest {
     private static boolean isGranted(TestServer test, Case asked, String rules) {
         String answer;
         try {
-            answer = CurrentToken.as(rules, () -> asked.ask().apply(test));
+            answer = TokenContext.as(rules, () -> asked.ask().apply(test));
         } catch (ApiException e) {
             answer = e.text();
         } catch (CompletionException e) {
@@ -324,7 +324,7 @@ class PermissionsTest {
     @Test
     void strangersLearnAndWriteNothing() {
         try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
-            CurrentToken.as(ALL, () -> fill(test));
+            TokenContext.as(ALL, () -> fill(test));
             long before = lastIndex(test);
             String check = "{\"Node\":\"node1\",\"CheckID\":\"web-check\"}";
             for (Case asked :
@@ -332,12 +332,12 @@ class PermissionsTest {
                             reads("GET /v1/query/", query, "", List.of()),
                             writes("DELETE /v1/query/", query, ""),
                             writes("PUT /v1/catalog/deregister", "", check))) {
-                assertThatThrownBy(() -> CurrentToken.as("", () -> asked.ask().apply(test)))
+                assertThatThrownBy(() -> TokenContext.as("", () -> asked.ask().apply(test)))
                         .hasMessageContaining(REFUSED)
                         .hasMessageNotContainingAny("\"find\"", "\"web\"");
             }
             Case unknown = writes("PUT /v1/session/destroy/", ID, "");
-            assertThat(CurrentToken.as("", () -> unknown.ask().apply(test))).isEqualTo("true");
+            assertThat(TokenContext.as("", () -> unknown.ask().apply(test))).isEqualTo("true");
             assertThat(lastIndex(test)).isEqualTo(before + 1);
         }
     }
@@ -365,7 +365,7 @@ class PermissionsTest {
                         "{\"Node\":\"node1\",\"ID\":\"" + ID + "\",\"Address\":\"127.0.0.1\"}",
                         "{\"Node\":\"absent\",\"ServiceID\":\"absent\"}");
         try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
-            CurrentToken.as(ALL, () -> fill(test));
+            TokenContext.as(ALL, () -> fill(test));
             var appended = new ArrayList<String>();
             long index = lastIndex(test);
             for (String method : test.server.handlers().names()) {
@@ -373,7 +373,7 @@ class PermissionsTest {
                     for (String body : bodies) {
                         var _ =
                                 catchThrowable(() ->
-                                        CurrentToken.as(
+                                        TokenContext.as(
                                                 readOnly,
                                                 () ->
                                                         writes(method, name, body)
@@ -405,19 +405,19 @@ class PermissionsTest {
                             op.formatted("get-tree", "shared/s"),
                             op.formatted("get-tree", "shared/"))) {
                 Case asked = writes(ServerRequest.TXN_APPLY, "", txn.formatted(read));
-                CurrentToken.as(ALL, () -> test.kv(KvWrite.Verb.DELETE, "shared/secret", "", 0, 0));
-                String withoutSecret = CurrentToken.as(own, () -> asked.ask().apply(test));
-                CurrentToken.as(ALL, () -> test.put("shared/secret", "x".repeat(524_200)));
-                assertThat(CurrentToken.as(own, () -> asked.ask().apply(test)))
+                TokenContext.as(ALL, () -> test.kv(KvWrite.Verb.DELETE, "shared/secret", "", 0, 0));
+                String withoutSecret = TokenContext.as(own, () -> asked.ask().apply(test));
+                TokenContext.as(ALL, () -> test.put("shared/secret", "x".repeat(524_200)));
+                assertThat(TokenContext.as(own, () -> asked.ask().apply(test)))
                         .isEqualTo(withoutSecret);
-                assertThatThrownBy(() -> CurrentToken.as(ALL, () -> asked.ask().apply(test)))
+                assertThatThrownBy(() -> TokenContext.as(ALL, () -> asked.ask().apply(test)))
                         .hasMessageContaining("at most 1 MB");
             }
         }
     }
 
     private static long lastIndex(TestServer test) {
-        return CurrentToken.as(
+        return TokenContext.as(
                 ALL,
                 () -> {
                     test.put("last", Long.toString(System.nanoTime()));
@@ -428,7 +428,7 @@ class PermissionsTest {
     @Test
     void whatIsHiddenHasNoTrace() {
         try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
-            CurrentToken.as(
+            TokenContext.as(
                     ALL,
                     () -> {
                         test.put("app/a", "1");
@@ -457,7 +457,7 @@ class PermissionsTest {
                             writes("PUT /v1/catalog/deregister", "", remove),
                             writes("PUT /v1/session/create", "", "{\"Node\":\"hidden\"}"))) {
                 assertThatThrownBy(() ->
-                                CurrentToken.as(
+                                TokenContext.as(
                                         rule("service", "mine", "write"),
                                         () -> asked.ask().apply(test)))
                         .as(asked.method())
@@ -471,7 +471,7 @@ class PermissionsTest {
     void manyKeysNeedTheRightToListThemIfConfigured() {
         var config = new AclConfig(true, DefaultPolicy.DENY, "", false, true);
         try (var test = new TestServer(directory, config, PermissionsTest::resolve)) {
-            CurrentToken.as(ALL, () -> test.put("app/a", "1"));
+            TokenContext.as(ALL, () -> test.put("app/a", "1"));
             Case keys = reads("GET /v1/kv/", "app/", "app/a", List.of(), "keys");
             String read = "key_prefix \"app/\" { policy = \"read\" }";
             assertThat(isGranted(test, keys, read)).isFalse();
@@ -492,10 +492,11 @@ class PermissionsTest {
                             test.text("GET /v1/acl/token/self", "", "token=root").contains("root"));
             assertThat(test.put("app/a", "1")).isTrue();
             assertThat(test.text("GET /v1/kv/", "app/a")).contains("app/a");
-            assertThat(Refusals.all()).anyMatch(each -> each.name().equals("app/a"));
-            assertThat(CurrentToken.<Boolean, ApiException>as("stale", () -> test.put("b", "1")))
+            assertThat(AclDenials.all()).anyMatch(each -> each.name().equals("app/a"));
+            assertThat(TokenContext.<Boolean, ApiException>as("stale", () -> test.put("b", "1")))
                     .isTrue();
-            assertThat(Refusals.all()).anyMatch(each -> each.accessorId().equals("unknown token"));
+            assertThat(AclDenials.all())
+                    .anyMatch(each -> each.accessorId().equals("unknown token"));
             fill(test);
             assertThat(writes("PUT /v1/session/destroy/", session, "").ask().apply(test))
                     .isEqualTo("true");

@@ -8,7 +8,7 @@ import java.util.concurrent.CompletionException;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import registry.api.ApiException;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
 import registry.rpc.ServerRequest;
 
@@ -46,7 +46,7 @@ class ServerTest {
         assertThatThrownBy(() -> test.put("a", "2"))
                 .isInstanceOf(ApiException.class)
                 .hasMessage("No cluster leader");
-        Answer stale =
+        ApiResponse stale =
                 TestServer.get(
                         test.ask(
                                 ServerRequest.now("GET /v1/kv/", "a", request.params())

@@ -23,15 +23,15 @@ import registry.api.KvWrite;
 import registry.api.Node;
 import registry.api.Session;
 import registry.api.json.Json;
-import registry.server.acl.policy.TokenResolver;
-import registry.server.config.AclConfig;
+import registry.rpc.ApiResponse;
 import registry.rpc.BodyLimits;
-import registry.server.config.ServerConfig;
-import registry.server.leader.Members;
-import registry.server.raft.LocalConsensus;
-import registry.rpc.Answer;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.acl.policy.TokenResolver;
+import registry.server.config.AclConfig;
+import registry.server.config.ServerConfig;
+import registry.server.leader.MembershipView;
+import registry.server.raft.LocalConsensus;
 
 /**
  * A server over {@link LocalConsensus} with short forms of what tests ask of it, and gossip by
@@ -39,7 +39,7 @@ import registry.rpc.ServerRequest;
  */
 public final class TestServer implements AutoCloseable {
     /** Gossip by hand. */
-    public static final class FakeMembers implements Members {
+    public static final class FakeMembers implements MembershipView {
         private final Map<String, Peer> peers = new TreeMap<>();
         private final List<Runnable> listeners = new ArrayList<>();
         private final Map<String, ProbeResult> probeResults = new ConcurrentHashMap<>();
@@ -170,11 +170,11 @@ public final class TestServer implements AutoCloseable {
     }
 
     /** A read on a thread of its own. */
-    public static final class Pending extends CompletableFuture<Answer> {
+    public static final class Pending extends CompletableFuture<ApiResponse> {
         private final Thread thread;
 
         /** Returns when the thread has the answer, or waits for it. */
-        public Pending(Callable<Answer> read) {
+        public Pending(Callable<ApiResponse> read) {
             thread =
                     Thread.ofVirtual()
                             .start(() -> {
@@ -305,11 +305,11 @@ public final class TestServer implements AutoCloseable {
         return ask(question(method, name, minIndex, Duration.ofMinutes(5), params));
     }
 
-    public Answer get(String method, String name, String... params) {
+    public ApiResponse get(String method, String name, String... params) {
         return get(ask(question(method, name, 0, Duration.ZERO, params)));
     }
 
-    public static Answer get(Pending answer) {
+    public static ApiResponse get(Pending answer) {
         return answer.orTimeout(10, TimeUnit.SECONDS).join();
     }
 

@@ -13,7 +13,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import registry.api.ApiException;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
 
 class WakeUpTest {
@@ -100,7 +100,7 @@ class WakeUpTest {
     }
 
     /** One who follows a question from index to index until it has seen the last write. */
-    private final class Follower implements Callable<Answer> {
+    private final class Follower implements Callable<ApiResponse> {
         private final ServerRequest request;
         private final long until;
         private volatile long at;
@@ -112,8 +112,8 @@ class WakeUpTest {
         }
 
         @Override
-        public Answer call() throws InterruptedException {
-            Answer reply;
+        public ApiResponse call() throws InterruptedException {
+            ApiResponse reply;
             do {
                 reply = test.server.read(request.waiting(at, request.maxWait()));
                 at = reply.index();
@@ -197,7 +197,7 @@ class WakeUpTest {
             for (int i = random.nextInt(200); i > 0; i--) {
                 Thread.onSpinWait();
             }
-            Answer reply =
+            ApiResponse reply =
                     test.server.read(
                             TestServer.question(
                                     "GET /v1/kv/", "race", index, Duration.ofMinutes(1)));

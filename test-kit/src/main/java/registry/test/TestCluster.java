@@ -62,7 +62,7 @@ public final class TestCluster implements BeforeAllCallback, AfterAllCallback, P
     public void beforeAll(ExtensionContext context) throws IOException, InterruptedException {
         // Nested classes share the cluster of the outer one.
         if (process == null) {
-            var command = new ArrayList<>(List.of(Program.path()));
+            var command = new ArrayList<>(List.of(RegistryBinary.path()));
             command.addAll(options);
             process = new ProcessBuilder(command).redirectError(Redirect.INHERIT).start();
             readAnswer();

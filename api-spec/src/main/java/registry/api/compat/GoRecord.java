@@ -13,10 +13,13 @@ import java.time.Instant;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import registry.api.json.GoNames;
+import registry.api.json.ConsulNamingStrategy;
 import registry.api.json.Json;
 
-/** How {@link GoBody} makes a record: from the annotations by which {@link Json} reads it. */
+/**
+ * How {@link RequestBodyDecoder} makes a record: from the annotations by which {@link Json} reads
+ * it.
+ */
 record GoRecord(Constructor<?> constructor, List<Part> parts) {
     /** By their classes. */
     static final ClassValue<GoRecord> ALL =
@@ -31,9 +34,10 @@ record GoRecord(Constructor<?> constructor, List<Part> parts) {
      * A component.
      *
      * @param name of its member
-     * @param spellings of that name and its aliases, as {@link GoBody#spelling} has them
+     * @param spellings of that name and its aliases, as {@link RequestBodyDecoder#spelling} has
+     *     them
      * @param unwrapped whether its members stand in the object itself
-     * @param others whose members it takes, see {@link MembersOf}
+     * @param others whose members it takes, see {@link InheritsFields}
      * @param absent the value of an absent member
      */
     record Part(
@@ -67,11 +71,11 @@ record GoRecord(Constructor<?> constructor, List<Part> parts) {
         var property = accessor.getAnnotation(JsonProperty.class);
         var alias = accessor.getAnnotation(JsonAlias.class);
         String absent = property == null ? "" : property.defaultValue();
-        String name = GoNames.of(component);
+        String name = ConsulNamingStrategy.of(component);
         Type type = component.getGenericType();
         boolean nullable = component.getAnnotatedType().isAnnotationPresent(Nullable.class);
         boolean unwrapped = accessor.isAnnotationPresent(JsonUnwrapped.class);
-        var records = accessor.getAnnotation(MembersOf.class);
+        var records = accessor.getAnnotation(InheritsFields.class);
         List<Part> others =
                 Stream.of(records == null ? new Class<?>[0] : records.value())
                         .flatMap(each -> ALL.get(each).parts().stream())
@@ -83,7 +87,7 @@ record GoRecord(Constructor<?> constructor, List<Part> parts) {
                 Stream.concat(
                                 Stream.of(name),
                                 alias == null ? Stream.of() : Stream.of(alias.value()))
-                        .map(GoBody::spelling)
+                        .map(RequestBodyDecoder::spelling)
                         .toList(),
                 type,
                 nullable,

@@ -50,7 +50,7 @@ record GoValue(String path, JsonNode json) {
         }
         var plain = (Class<?>) type;
         if (plain.isRecord()) {
-            return GoBody.read(this, body -> body.record(plain));
+            return RequestBodyDecoder.read(this, body -> body.record(plain));
         }
         return switch (plain.getSimpleName()) {
             case "String" -> expect("a string", json.isTextual()).asText("");
@@ -81,11 +81,11 @@ record GoValue(String path, JsonNode json) {
         try {
             byte[] bytes = Base64.getDecoder().decode(text);
             if (text.length() % 4 != 0) {
-                throw GoBody.fault(path + " is no base64: its padding is missing");
+                throw RequestBodyDecoder.fault(path + " is no base64: its padding is missing");
             }
             return bytes;
         } catch (IllegalArgumentException e) {
-            throw GoBody.fault(path + " is no base64: " + e.getMessage());
+            throw RequestBodyDecoder.fault(path + " is no base64: " + e.getMessage());
         }
     }
 
@@ -98,9 +98,9 @@ record GoValue(String path, JsonNode json) {
             String text = expect("a duration", json.isTextual()).asText("");
             return text.isEmpty() ? Duration.ZERO : GoDuration.parse(text);
         } catch (ArithmeticException e) {
-            throw GoBody.fault("time: " + path + " is too long");
+            throw RequestBodyDecoder.fault("time: " + path + " is too long");
         } catch (IllegalArgumentException e) {
-            throw GoBody.fault("time: " + e.getMessage());
+            throw RequestBodyDecoder.fault("time: " + e.getMessage());
         }
     }
 
@@ -132,7 +132,7 @@ record GoValue(String path, JsonNode json) {
             return json;
         }
         String text = json.toString();
-        throw GoBody.fault(
+        throw RequestBodyDecoder.fault(
                 "%s: expected %s, not %s"
                         .formatted(
                                 path.isEmpty() ? "body" : path,

@@ -72,7 +72,7 @@ class JsonTest {
         "x,X"
     })
     void componentsGetConsulsNames(String component, String name) {
-        assertThat(new GoNames().translate(component)).isEqualTo(name);
+        assertThat(new ConsulNamingStrategy().translate(component)).isEqualTo(name);
     }
 
     /** A parser that caches a field name returns the same string again. */

@@ -40,7 +40,7 @@ final class AccessControlIT {
             node_prefix \\"\\" { policy = \\"read\\" }"}
             """;
 
-    private final Weather weather = new Weather();
+    private final ActiveFaults weather = new ActiveFaults();
 
     /** Calls that the workers' token allows: none may be refused, and no answer filtered. */
     private static final class AllowedCalls extends Workload {
@@ -122,10 +122,10 @@ final class AccessControlIT {
             List<URI> all = List.copyOf(agents.values());
             try (var calls = new AllowedCalls(all);
                     var registers = new Registers(all, 1, PACE);
-                    var acknowledged = new Acknowledged(all, PACE);
+                    var acknowledged = new DurabilityWorkload(all, PACE);
                     var locks = new Locks("a", all, 1, PACE);
                     var watchers = new Watchers(all, weather, Duration.ofSeconds(15));
-                    var deaths = new Deaths(agents, weather)) {
+                    var deaths = new FalseFailureChecker(agents, weather)) {
                 List<Workload> work =
                         List.of(calls, registers, acknowledged, locks, watchers, deaths);
                 work.forEach(Workload::start);
@@ -181,7 +181,7 @@ final class AccessControlIT {
     }
 
     /** Kills these nodes, starts them again, and waits until nobody is called dead. */
-    private void restart(Cluster cluster, List<Node> victims, Deaths deaths) {
+    private void restart(Cluster cluster, List<Node> victims, FalseFailureChecker deaths) {
         weather.trouble(victims);
         cluster.kill(victims);
         if (victims.size() == 1) {

@@ -56,7 +56,10 @@ final class DocumentationTest {
         assertThat(dead).isEmpty();
     }
 
-    /** {@code sh run} is run by GuideIT; the pages on installation and migration have their own. */
+    /**
+     * {@code sh run} is run by DocumentedCommandsIT; the pages on installation and migration have
+     * their own.
+     */
     @Test
     void eachBlockOfCommandsIsRunOrAnExample() throws Exception {
         List<String> unmarked = new ArrayList<>();
@@ -123,6 +126,8 @@ final class DocumentationTest {
         for (String module :
                 List.of(
                         "api-spec",
+                        "registry-common",
+                        "registry-rpc",
                         "registry-server",
                         "consul-data",
                         "registry-agent",

@@ -25,8 +25,8 @@ import registry.it.NodeLogs;
 
 /**
  * Who is in the cluster and who is alive, as all nodes and the catalogue see it; gossip is
- * encrypted. The long forms are in {@link GossipSoakIT}; {@link MixIT} shows that nobody is called
- * dead who was frozen for a moment or loses packets.
+ * encrypted. The long forms are in {@link GossipSoakIT}; {@link MixedFaultsIT} shows that nobody is
+ * called dead who was frozen for a moment or loses packets.
  */
 @ExtendWith(NodeLogs.class)
 final class GossipIT {
@@ -79,12 +79,12 @@ final class GossipIT {
     @TempDir private Path folder;
 
     private Cluster cluster;
-    private Sightings sightings;
+    private MembershipObservations sightings;
 
     @BeforeEach
     void whole() {
         cluster = SharedCluster.whole();
-        sightings = new Sightings(cluster);
+        sightings = new MembershipObservations(cluster);
     }
 
     private List<Node> others(Node... but) {
@@ -168,7 +168,9 @@ final class GossipIT {
         long killed = System.nanoTime();
         victim.agent().process().destroyForcibly();
         List<Node> others = others(victim);
-        Duration took = Sightings.untilAllSee(others, "c2", Sightings.FAILED, killed);
+        Duration took =
+                MembershipObservations.untilAllSee(
+                        others, "c2", MembershipObservations.FAILED, killed);
         report("a dead process is seen by all after", took);
         var again = new ArrayList<String>(List.of(recording.toString(), victim.address()));
         others.forEach(other -> again.add(other.address()));
@@ -177,7 +179,8 @@ final class GossipIT {
                         () -> python(victim, SEND_AGAIN, again.toArray(String[]::new)));
         while (attacker.isAlive()) {
             for (Node other : others) {
-                assertThat(Sightings.statusOf(other, "c2")).isEqualTo(Sightings.FAILED);
+                assertThat(MembershipObservations.statusOf(other, "c2"))
+                        .isEqualTo(MembershipObservations.FAILED);
             }
             LockSupport.parkNanos(20_000_000);
         }
@@ -201,7 +204,9 @@ final class GossipIT {
         Node asked = cluster.node("s1");
         long began = System.nanoTime();
         Thread command = Thread.startVirtualThread(leaver::leave);
-        Duration took = Sightings.untilAllSee(others(leaver), "c2", Sightings.LEFT, began);
+        Duration took =
+                MembershipObservations.untilAllSee(
+                        others(leaver), "c2", MembershipObservations.LEFT, began);
         report("who leaves has left for all after (with the start of the command)", took);
         await().atMost(PATIENCE)
                 .untilAsserted(() ->
@@ -225,7 +230,7 @@ final class GossipIT {
         assertThat(asked.cli("members", "-wan").out().lines()).hasSize(4);
         assertThat(asked.cli("force-leave", "-prune", "c2"))
                 .isEqualTo(new Launcher.Result(0, "", ""));
-        Sightings.untilAllSee(others(leaver), "c2", 0, System.nanoTime());
+        MembershipObservations.untilAllSee(others(leaver), "c2", 0, System.nanoTime());
     }
 
     /** The others mark it, may force it out, and take it back. */
@@ -239,13 +244,18 @@ final class GossipIT {
         Map<String, JsonNode> before = health(witness);
         long cut = System.nanoTime();
         cluster.isolate(leader, client);
-        Duration took = Sightings.untilAllSee(majority, "c1", Sightings.FAILED, cut);
+        Duration took =
+                MembershipObservations.untilAllSee(
+                        majority, "c1", MembershipObservations.FAILED, cut);
         report("a silent host is seen by all after", took);
         awaitHealth(witness, leader, "critical");
         awaitHealth(witness, client, "critical");
         for (Node lost : majority) {
-            Sightings.untilAllSee(
-                    List.of(leader, client), lost.name(), Sightings.FAILED, System.nanoTime());
+            MembershipObservations.untilAllSee(
+                    List.of(leader, client),
+                    lost.name(),
+                    MembershipObservations.FAILED,
+                    System.nanoTime());
         }
         LockSupport.parkNanos(Duration.ofSeconds(2).toNanos());
         assertThat(health(leader)).hasSize(5);
@@ -253,12 +263,15 @@ final class GossipIT {
                 .allMatch(check -> check.path("Status").asText().equals("passing"));
 
         assertThat(witness.cli("force-leave", "c1").exit()).isZero();
-        Sightings.untilAllSee(majority, "c1", Sightings.LEFT, System.nanoTime());
+        MembershipObservations.untilAllSee(
+                majority, "c1", MembershipObservations.LEFT, System.nanoTime());
         cluster.heal();
         long healed = System.nanoTime();
         Duration whole = Duration.ZERO;
         for (Node node : cluster.nodes()) {
-            whole = Sightings.untilAllSee(cluster.nodes(), node.name(), Sightings.ALIVE, healed);
+            whole =
+                    MembershipObservations.untilAllSee(
+                            cluster.nodes(), node.name(), MembershipObservations.ALIVE, healed);
         }
         report("two parts are one again after", whole);
         awaitHealth(witness, leader, "passing");

@@ -61,7 +61,7 @@ final class GossipSoakIT {
     }
 
     private static void nobodyIsCalledDead(Cluster cluster, String trouble) {
-        var sightings = new Sightings(cluster);
+        var sightings = new MembershipObservations(cluster);
         pass(Soak.LENGTH.dividedBy(5));
         Map<String, Integer> dead = sightings.calledDead();
         report(trouble + ": called dead", dead);
@@ -79,17 +79,21 @@ final class GossipSoakIT {
                 cluster.loseEverywhere(round % 2 * 20);
                 Node victim = cluster.clients().get(round % cluster.clients().size());
                 List<Node> others = others(cluster, victim);
-                var sightings = new Sightings(cluster);
+                var sightings = new MembershipObservations(cluster);
                 long began = System.nanoTime();
                 victim.agent().process().destroyForcibly();
-                killed.add(Sightings.untilAllSee(others, victim.name(), Sightings.FAILED, began));
+                killed.add(
+                        MembershipObservations.untilAllSee(
+                                others, victim.name(), MembershipObservations.FAILED, began));
                 victim.kill();
                 victim.restart();
                 cluster.awaitMembers(MEMBERS);
                 pass(SETTLED);
                 began = System.nanoTime();
                 victim.pause();
-                frozen.add(Sightings.untilAllSee(others, victim.name(), Sightings.FAILED, began));
+                frozen.add(
+                        MembershipObservations.untilAllSee(
+                                others, victim.name(), MembershipObservations.FAILED, began));
                 victim.resume();
                 cluster.awaitMembers(MEMBERS);
                 pass(SETTLED);

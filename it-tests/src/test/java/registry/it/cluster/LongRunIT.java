@@ -53,7 +53,7 @@ final class LongRunIT {
 
     @Test
     void nothingRises() throws Exception {
-        var holdings = new Holdings();
+        var holdings = new ResourceUsage();
         try (Cluster cluster = Cluster.of(3).clients(2).onLoopback().start()) {
             Process companion = startHaproxy(cluster);
             try {
@@ -84,7 +84,7 @@ final class LongRunIT {
     }
 
     /** The file is written each time: a run that is cut off leaves what it has measured. */
-    private static void sample(Holdings holdings) {
+    private static void sample(ResourceUsage holdings) {
         holdings.take();
         try {
             holdings.write(Path.of("target/long-run.csv"));

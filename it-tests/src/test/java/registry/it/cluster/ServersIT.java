@@ -29,7 +29,7 @@ import registry.it.NodeLogs;
 
 /**
  * Three servers, and two that come later, through all that may happen to them. Each test begins and
- * ends with three that are well. {@link MixIT} has the sudden faults.
+ * ends with three that are well. {@link MixedFaultsIT} has the sudden faults.
  */
 @ExtendWith(NodeLogs.class)
 final class ServersIT {

@@ -41,7 +41,7 @@ final class SnapshotInstallIT {
                     .filter(node -> node != leader)
                     .map(node -> node.client().agent())
                     .forEach(agents::add);
-            var weather = new Weather();
+            var weather = new ActiveFaults();
             try (var watchers = new Watchers(agents, weather, WAKE_UP)) {
                 watchers.start();
                 awaitRounds(watchers);

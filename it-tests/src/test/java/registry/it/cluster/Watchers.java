@@ -24,7 +24,7 @@ final class Watchers extends Workload {
     private static final Duration UNREACHABLE = Duration.ofMillis(50);
     private static final String KEY = "/v1/kv/watched";
 
-    private final Weather weather;
+    private final ActiveFaults weather;
     private final Duration limit;
     private final List<Watcher> watchers = new ArrayList<>();
     private final List<String> violations = Collections.synchronizedList(new ArrayList<>());
@@ -53,7 +53,7 @@ final class Watchers extends Workload {
      * @param limit from the acknowledgement of a write, or from the end of trouble, to the moment
      *     when every watcher must have seen it
      */
-    Watchers(List<URI> agents, Weather weather, Duration limit) {
+    Watchers(List<URI> agents, ActiveFaults weather, Duration limit) {
         super(Duration.ofMillis(1));
         this.weather = weather;
         this.limit = limit;

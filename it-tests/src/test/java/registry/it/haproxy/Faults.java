@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import registry.it.LauncherProcess;
+import registry.it.AgentProcess;
 import registry.it.haproxy.Site.Instance;
 
 /** What dies, and what happens to the requests meanwhile. Each leaves the site as it was. */
@@ -43,7 +43,7 @@ record Faults(Site site) {
     /** The first agent, which is the one that the companion asks, and a backend at once. */
     Outcome killNode(int rate) {
         Instance victim = site.instances().get(1);
-        LauncherProcess agent = site.agent();
+        AgentProcess agent = site.agent();
         return during(
                 rate,
                 victim,

@@ -11,9 +11,9 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
-import registry.common.client.RegistryClient;
 import registry.api.json.Json;
-import registry.it.LauncherProcess;
+import registry.common.client.RegistryClient;
+import registry.it.AgentProcess;
 
 /** What the companion may no longer read is served on. */
 @ResourceLock("load")
@@ -27,8 +27,7 @@ final class HaproxyAccessIT {
 
     @Test
     void aTokenThatLosesItsRights() throws Exception {
-        LauncherProcess agent =
-                LauncherProcess.agent().denyByDefault("initial_management", ROOT).start();
+        AgentProcess agent = AgentProcess.agent().denyByDefault("initial_management", ROOT).start();
         allow(agent, SERVICES + NODES);
         call(
                 agent,
@@ -54,7 +53,7 @@ final class HaproxyAccessIT {
         }
     }
 
-    private static void allow(LauncherProcess agent, String rules) throws Exception {
+    private static void allow(AgentProcess agent, String rules) throws Exception {
         String found = agent.client().get("/v1/acl/policies", Duration.ofSeconds(10)).text();
         String id =
                 Json.tree(found.getBytes(UTF_8))
@@ -66,7 +65,7 @@ final class HaproxyAccessIT {
         call(agent, "/v1/acl/policy" + id, Map.of("Name", "reader", "Rules", rules));
     }
 
-    private static void call(LauncherProcess agent, String path, Map<String, ?> body)
+    private static void call(AgentProcess agent, String path, Map<String, ?> body)
             throws IOException, InterruptedException {
         RegistryClient.Answer answer =
                 agent.client().put(path, Json.write(body), Duration.ofSeconds(10));

@@ -193,8 +193,9 @@ final class HaproxyBench {
 
     private void hostile(Site site) {
         site.change(site.webService("slots: 16"));
-        Hostile.Outcome outcome =
-                new Hostile(site, Figures.random("hostile registrations")).attack(200, 1_000);
+        HostileRegistrations.Outcome outcome =
+                new HostileRegistrations(site, Figures.random("hostile registrations"))
+                        .attack(200, 1_000);
         System.err.printf(
                 "%d refused by the registry, %d accepted and left out; intruders %s, unnamed %s%n",
                 outcome.refused(), outcome.accepted(), outcome.intruders(), outcome.unnamed());
@@ -258,9 +259,9 @@ final class HaproxyBench {
     }
 
     private void hop(Site site) {
-        var hop = new Hop(site);
-        Hop.Pair keep = hop.measure(false, 5, 4_000);
-        Hop.Pair close = hop.measure(true, 5, 2_000);
+        var hop = new ProxyLatencyBenchmark(site);
+        ProxyLatencyBenchmark.Pair keep = hop.measure(false, 5, 4_000);
+        ProxyLatencyBenchmark.Pair close = hop.measure(true, 5, 2_000);
         System.err.println("keep-alive " + keep + ", close " + close);
         table.add(HaproxyRow.HOP_KEEP, keep.added());
         table.add(HaproxyRow.HOP_CLOSE, close.added());

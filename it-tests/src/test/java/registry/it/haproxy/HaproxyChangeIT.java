@@ -15,8 +15,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
-import registry.common.client.RegistryClient;
 import registry.api.json.Json;
+import registry.common.client.RegistryClient;
 import registry.it.Ports;
 import registry.it.haproxy.Site.Instance;
 

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
-import registry.it.LauncherProcess;
+import registry.it.AgentProcess;
 import registry.it.Ports;
 import registry.it.Soak;
 import registry.it.haproxy.EchoClient.Protocol;
@@ -46,7 +46,7 @@ final class HaproxySoakIT {
     private static final String TCP_SERVICE = "db";
     private static final List<String> SERVICES = List.of("shop", "api", TCP_SERVICE);
 
-    @AutoClose private final LauncherProcess agent = LauncherProcess.agent().start();
+    @AutoClose private final AgentProcess agent = AgentProcess.agent().start();
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
     Path folder;

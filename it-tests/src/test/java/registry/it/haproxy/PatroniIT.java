@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
-import registry.it.LauncherProcess;
+import registry.it.AgentProcess;
 import registry.it.Ports;
 
 /**
@@ -60,7 +60,7 @@ final class PatroniIT {
             Pattern.compile(
                     "(?m)^(\\d{4}-\\S+) Server postgres/(srv\\d+) is (UP, reason: Layer7 check passed|DOWN|going DOWN)");
 
-    @AutoClose private final LauncherProcess agent = LauncherProcess.agent().start();
+    @AutoClose private final AgentProcess agent = AgentProcess.agent().start();
     @TempDir Path folder;
     private final int[] ports = Ports.free(2);
     private final int restPort = ports[1];

@@ -8,8 +8,8 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
+import registry.it.AgentProcess;
 import registry.it.Launcher;
-import registry.it.LauncherProcess;
 
 /** One Patroni process and its PostgreSQL server, both from Debian's packages. */
 final class PatroniMember implements AutoCloseable {
@@ -20,7 +20,7 @@ final class PatroniMember implements AutoCloseable {
     private Process patroni;
 
     /** Writes the configuration. All members use the same ports on different loopback addresses. */
-    PatroniMember(Path parent, String address, int port, int restPort, LauncherProcess agent)
+    PatroniMember(Path parent, String address, int port, int restPort, AgentProcess agent)
             throws IOException {
         this.folder = Files.createDirectory(parent.resolve(address));
         this.address = address;

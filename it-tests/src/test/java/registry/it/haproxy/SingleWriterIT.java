@@ -13,13 +13,13 @@ import java.util.List;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.it.LauncherProcess;
+import registry.it.AgentProcess;
 import registry.it.Ports;
 import registry.it.haproxy.EchoClient.Protocol;
 
 /** Two HAProxys with {@code single_writer} use the same instance, and only one at a time. */
 final class SingleWriterIT {
-    @AutoClose private final LauncherProcess agent = LauncherProcess.agent().start();
+    @AutoClose private final AgentProcess agent = AgentProcess.agent().start();
     @AutoClose private final EchoBackend a = new EchoBackend("a", Ports.free(1)[0]);
     @AutoClose private final EchoBackend b = new EchoBackend("b", Ports.free(1)[0]);
     @AutoClose private final EchoBackend c = new EchoBackend("c", Ports.free(1)[0]);

@@ -24,10 +24,10 @@ import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionTimeoutException;
 import org.awaitility.pollinterval.IterativePollInterval;
 import registry.common.client.RegistryClient;
+import registry.it.AgentProcess;
 import registry.it.Launcher;
-import registry.it.LauncherProcess;
 import registry.it.Ports;
-import registry.it.ProcessFigures;
+import registry.it.ProcessStats;
 
 /**
  * The whole picture on this machine, each part a process: agents that do not know of each other and
@@ -43,7 +43,7 @@ final class Site implements AutoCloseable {
 
     private final Path folder;
     private final HaproxySocket socket;
-    private final List<LauncherProcess> agents = new ArrayList<>();
+    private final List<AgentProcess> agents = new ArrayList<>();
     private final Map<String, Instance> instances = new LinkedHashMap<>();
     private final int front = Ports.free(1)[0];
     private final ScheduledExecutorService somebody = Executors.newSingleThreadScheduledExecutor();
@@ -71,9 +71,9 @@ final class Site implements AutoCloseable {
     }
 
     static Site start(Path folder, int agents, int backends, Duration reloads) {
-        List<LauncherProcess> all = new ArrayList<>();
+        List<AgentProcess> all = new ArrayList<>();
         for (int i = 0; i < agents; i++) {
-            all.add(LauncherProcess.agent().start());
+            all.add(AgentProcess.agent().start());
         }
         return start(folder, all, backends, reloads, "");
     }
@@ -82,11 +82,7 @@ final class Site implements AutoCloseable {
      * @param token the companion's, empty for none
      */
     static Site start(
-            Path folder,
-            List<LauncherProcess> agents,
-            int backends,
-            Duration reloads,
-            String token) {
+            Path folder, List<AgentProcess> agents, int backends, Duration reloads, String token) {
         var site = new Site(folder);
         site.agents.addAll(agents);
         site.token = token;
@@ -116,7 +112,7 @@ final class Site implements AutoCloseable {
      * @param agent is not closed with the site, so that several sites can share it
      * @param configure writes the configuration file
      */
-    static Site start(Path folder, LauncherProcess agent, Consumer<Site> configure) {
+    static Site start(Path folder, AgentProcess agent, Consumer<Site> configure) {
         var site = new Site(folder);
         site.agents.add(agent);
         site.ownsAgents = false;
@@ -142,7 +138,7 @@ final class Site implements AutoCloseable {
         return socket;
     }
 
-    LauncherProcess agent() {
+    AgentProcess agent() {
         return agents.getFirst();
     }
 
@@ -261,8 +257,8 @@ final class Site implements AutoCloseable {
         signal(companion, "HUP");
     }
 
-    ProcessFigures companionFigures() {
-        return ProcessFigures.of(companion.pid());
+    ProcessStats companionFigures() {
+        return ProcessStats.of(companion.pid());
     }
 
     Launcher.Result status() {
@@ -399,7 +395,7 @@ final class Site implements AutoCloseable {
     void deregister(Instance instance) {
         instances.remove(instance.id());
         agents.stream()
-                .filter(LauncherProcess::isAlive)
+                .filter(AgentProcess::isAlive)
                 .forEach(agent -> put(agent, "/v1/agent/service/deregister/" + instance.id(), ""));
     }
 
@@ -409,14 +405,14 @@ final class Site implements AutoCloseable {
                 agent -> put(agent, "/v1/agent/check/" + verdict + "/ttl-" + instance.id(), ""));
     }
 
-    void put(LauncherProcess agent, String path, String body) {
+    void put(AgentProcess agent, String path, String body) {
         RegistryClient.Answer answer = tryPut(agent, path, body);
         if (!answer.isOk()) {
             throw new IllegalStateException(path + ": " + answer.status() + " " + answer.text());
         }
     }
 
-    static RegistryClient.Answer tryPut(LauncherProcess agent, String path, String body) {
+    static RegistryClient.Answer tryPut(AgentProcess agent, String path, String body) {
         try {
             return agent.client().put(path, body.getBytes(UTF_8), ASK);
         } catch (IOException e) {
@@ -539,7 +535,7 @@ final class Site implements AutoCloseable {
         }
         instances.values().forEach(instance -> instance.process().destroyForcibly());
         if (ownsAgents) {
-            agents.forEach(LauncherProcess::close);
+            agents.forEach(AgentProcess::close);
         }
         if (companion != null) {
             try {

@@ -12,7 +12,7 @@ public interface Check {
     /** What all checks are given; {@code maxBytes} of output are kept. */
     record Context(
             CheckDefinition definition,
-            Tls.Options tls,
+            CheckTls.Options tls,
             Duration timeout,
             int maxBytes,
             ServerClient servers) {}

@@ -11,8 +11,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
+import registry.api.compat.InheritsFields;
 import registry.api.json.Json;
-import registry.api.compat.MembersOf;
 
 /**
  * A check as a file, a flag or the API defines it. The components have the names of Consul's
@@ -47,7 +47,7 @@ public record CheckDefinition(
         int failuresBeforeCritical,
         @Nullable Duration deregisterCriticalServiceAfter,
         int outputMaxSize,
-        @MembersOf({
+        @InheritsFields({
                     GrpcCheck.class,
                     HttpCheck.class,
                     TcpCheck.class,

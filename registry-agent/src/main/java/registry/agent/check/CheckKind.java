@@ -28,7 +28,7 @@ public record CheckKind(
                     new CheckKind("ttl", false, CheckDefinition::hasTtl, null),
                     new CheckKind("tcp", TcpCheck.class),
                     new CheckKind("udp", UdpCheck.class),
-                    new CheckKind("alias", false, CheckDefinition::isAlias, RemoteAlias.class),
+                    new CheckKind("alias", false, CheckDefinition::isAlias, RemoteAliasCheck.class),
                     new CheckKind("docker", true, CheckKind::isInContainer, DockerCheck.class),
                     new CheckKind("script", true, CheckDefinition::isScript, ScriptCheck.class),
                     new CheckKind("h2ping", H2PingCheck.class),

@@ -116,7 +116,7 @@ public final class CheckScheduler {
         Duration timeout = definition.timeout();
         return new Check.Context(
                 definition,
-                new Tls.Options(
+                new CheckTls.Options(
                         definition.tlsSkipVerify() ? trusting : verifying,
                         definition.tlsServerName()),
                 timeout == null || !timeout.isPositive() ? check.usualTimeout() : timeout,

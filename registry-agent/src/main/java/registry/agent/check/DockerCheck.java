@@ -9,12 +9,12 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.Objects;
+import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Answer;
 import registry.common.net.PercentEncoding;
-import registry.api.json.Json;
-import registry.common.util.Bytes;
 import registry.common.tls.ClientTls;
+import registry.common.util.ByteArrays;
 
 /**
  * Runs a program inside of a container, with the API of Docker, which podman has, too. Its exit
@@ -73,7 +73,7 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
     /** Output comes in frames: the kind, three zeros, the length, and so many bytes. */
     private static final class Frames extends OutputStream {
         private final OutputTail output;
-        private byte[] head = Bytes.NONE;
+        private byte[] head = ByteArrays.NONE;
         private long left;
 
         Frames(OutputTail output) {
@@ -98,10 +98,10 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
                     left -= piece.length;
                     continue;
                 }
-                head = Bytes.of(head, piece);
+                head = ByteArrays.of(head, piece);
                 if (head.length == FRAME_HEAD) {
                     left = Integer.toUnsignedLong(ByteBuffer.wrap(head).getInt(4));
-                    head = Bytes.NONE;
+                    head = ByteArrays.NONE;
                 }
             }
         }

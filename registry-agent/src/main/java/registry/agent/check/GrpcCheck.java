@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import registry.common.net.PercentEncoding;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 
 /**
  * Calls {@code grpc.health.v1.Health/Check} on a new connection. The check passes if the call
@@ -44,15 +44,16 @@ record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
 
     @Override
     public CheckResult run(Context with) throws InterruptedException {
-        try (var connection = Http2.connect(address(), grpcUseTls, with)) {
-            Http2.Response response = connection.call(requestHeaders(), requestBody());
+        try (var connection = Http2Connection.connect(address(), grpcUseTls, with)) {
+            Http2Connection.Response response = connection.call(requestHeaders(), requestBody());
             requireSuccess(response);
             int status = servingStatus(response.body());
             return status == SERVING
                     ? CheckResult.passing("gRPC check " + grpc + ": success")
                     : CheckResult.critical("gRPC " + grpc + " serving status: " + name(status));
         } catch (IOException e) {
-            return CheckResult.critical("gRPC check " + grpc + " failed: " + Http2.reason(e));
+            return CheckResult.critical(
+                    "gRPC check " + grpc + " failed: " + Http2Connection.reason(e));
         }
     }
 
@@ -91,11 +92,11 @@ record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
             out.writeString(SERVICE_FIELD, service());
             out.flush();
         }
-        return Bytes.of((byte) 0, message.size(), message.toByteArray());
+        return ByteArrays.of((byte) 0, message.size(), message.toByteArray());
     }
 
     /** Throws unless the call ended with the gRPC status OK. */
-    private static void requireSuccess(Http2.Response response) throws IOException {
+    private static void requireSuccess(Http2Connection.Response response) throws IOException {
         String contentType = response.headers().getOrDefault("content-type", "");
         if (!contentType.startsWith(CONTENT_TYPE)) {
             throw new IOException(

@@ -7,12 +7,13 @@ record H2PingCheck(String h2ping) implements Check {
     @Override
     public CheckResult run(Context with) throws InterruptedException {
         String failed = "Failed to dial to " + h2ping + ": ";
-        try (Http2 connection = Http2.connect(h2ping, with.definition().h2pingUseTls(), with)) {
+        try (Http2Connection connection =
+                Http2Connection.connect(h2ping, with.definition().h2pingUseTls(), with)) {
             failed = "HTTP2 ping failed: ";
             connection.ping();
             return CheckResult.passing("HTTP2 ping was successful");
         } catch (IOException e) {
-            return CheckResult.critical(failed + Http2.reason(e));
+            return CheckResult.critical(failed + Http2Connection.reason(e));
         }
     }
 }

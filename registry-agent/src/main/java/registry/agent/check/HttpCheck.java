@@ -7,7 +7,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import registry.common.client.RequestHead;
+import registry.common.client.Http1RequestEncoder;
 import registry.common.net.GoUrl;
 
 /**
@@ -31,7 +31,7 @@ record HttpCheck(
     public Optional<String> fault() {
         try {
             // Blanks are escaped when it is sent.
-            new RequestHead(verb(), http.replace(' ', '+')).addAll(header);
+            new Http1RequestEncoder(verb(), http.replace(' ', '+')).addAll(header);
             return Optional.empty();
         } catch (ProtocolException e) {
             return Optional.of(String.valueOf(e.getMessage()));
@@ -55,7 +55,7 @@ record HttpCheck(
     public CheckResult run(Context with) throws InterruptedException {
         String shown = GoUrl.withoutPassword(http);
         try {
-            HttpExchange.Answer answer = follow(with);
+            HttpCheckClient.Answer answer = follow(with);
             String output =
                     "HTTP %s %s: %s Output: %s"
                             .formatted(verb(), shown, answer.status(), answer.body());
@@ -74,7 +74,7 @@ record HttpCheck(
         }
     }
 
-    private HttpExchange.Answer follow(Context with) throws IOException, InterruptedException {
+    private HttpCheckClient.Answer follow(Context with) throws IOException, InterruptedException {
         long deadline = System.nanoTime() + with.timeout().toNanos();
         GoUrl first = GoUrl.parse(http);
         GoUrl at = first;
@@ -84,9 +84,9 @@ record HttpCheck(
         Map<String, List<String>> fields = all;
         for (int followed = 0; ; followed++) {
             var exchange =
-                    new HttpExchange(
+                    new HttpCheckClient(
                             at, verb, fields, payload, with.tls(), deadline, with.maxBytes());
-            HttpExchange.Answer answer = exchange.run();
+            HttpCheckClient.Answer answer = exchange.run();
             if (disableRedirects || !answer.isRedirect()) {
                 return answer;
             }

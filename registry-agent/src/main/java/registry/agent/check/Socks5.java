@@ -9,9 +9,9 @@ import java.io.OutputStream;
 import java.net.InetAddress;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
+import registry.common.net.IpAddresses;
 import registry.common.net.PercentEncoding;
-import registry.common.net.IpText;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 
 /**
  * The client side of a SOCKS5 CONNECT (RFC 1928) with optional password authentication (RFC 1929).
@@ -47,7 +47,7 @@ final class Socks5 {
         if (method == PASSWORD && userInfo != null) {
             String[] parts = userInfo.split(":", 2);
             out.write(
-                    Bytes.of(
+                    ByteArrays.of(
                             PASSWORD_VERSION,
                             credential(parts[0]),
                             credential(parts.length > 1 ? parts[1] : "")));
@@ -58,12 +58,12 @@ final class Socks5 {
             throw new IOException("socks connect: no acceptable authentication methods");
         }
 
-        out.write(Bytes.of(new byte[] {VERSION, CONNECT, 0}, address(host), (short) port));
+        out.write(ByteArrays.of(new byte[] {VERSION, CONNECT, 0}, address(host), (short) port));
         byte result = readReply(in);
         if (result != SUCCEEDED) {
             throw new IOException(
                     "socks connect %s: the proxy failed with reply code %d"
-                            .formatted(IpText.withPort(host, port), result));
+                            .formatted(IpAddresses.withPort(host, port), result));
         }
         int boundAddressBytes =
                 switch (readReply(in)) {
@@ -80,11 +80,11 @@ final class Socks5 {
     }
 
     private static byte[] address(String host) throws IOException {
-        if (!IpText.isIp(host)) {
-            return Bytes.of(DOMAIN_NAME, withLength(host.getBytes(UTF_8)));
+        if (!IpAddresses.isIp(host)) {
+            return ByteArrays.of(DOMAIN_NAME, withLength(host.getBytes(UTF_8)));
         }
         byte[] address = InetAddress.ofLiteral(host).getAddress();
-        return Bytes.of(address.length == 4 ? IPV4 : IPV6, address);
+        return ByteArrays.of(address.length == 4 ? IPV4 : IPV6, address);
     }
 
     private static byte[] credential(String encoded) throws IOException {
@@ -95,6 +95,6 @@ final class Socks5 {
         if (field.length > 255) {
             throw new IOException("socks connect: host, user or password exceeds 255 bytes");
         }
-        return Bytes.of((byte) field.length, field);
+        return ByteArrays.of((byte) field.length, field);
     }
 }

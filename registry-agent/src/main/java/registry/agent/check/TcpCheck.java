@@ -13,7 +13,7 @@ record TcpCheck(String tcp, boolean tcpUseTls) implements Check {
             HostPort target = HostPort.parse(tcp, -1);
             try (Socket plain = TcpDialer.connect(target.host(), target.port(), with.timeout())) {
                 if (tcpUseTls) {
-                    Tls.wrap(plain, target.host(), with.tls(), with.timeout()).close();
+                    CheckTls.wrap(plain, target.host(), with.tls(), with.timeout()).close();
                 }
             }
             return CheckResult.passing(

@@ -22,8 +22,8 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
+import registry.common.net.IpAddresses;
 import registry.common.net.IpNetwork;
-import registry.common.net.IpText;
 
 /** Opens TCP connections with a timeout; errors have the form that users of Consul know. */
 final class TcpDialer {
@@ -124,7 +124,7 @@ final class TcpDialer {
             return socket;
         } catch (IOException e) {
             socket.close();
-            String target = IpText.withPort(IpText.shortest(address), port);
+            String target = IpAddresses.withPort(IpAddresses.shortest(address), port);
             throw new IOException("dial tcp " + target + ": " + reason(e), e);
         }
     }
@@ -162,7 +162,7 @@ final class TcpDialer {
         if (reached.length == 0) {
             throw new IOException(
                     "dial %s: %s is a link-local address or gives out credentials, which checks from the API reach only with enable_link_local_checks"
-                            .formatted(network, IpText.shortest(all[0])));
+                            .formatted(network, IpAddresses.shortest(all[0])));
         }
         return reached;
     }
@@ -170,7 +170,7 @@ final class TcpDialer {
     private static InetAddress[] lookUp(String network, String host, Duration timeout)
             throws IOException, InterruptedException {
         String failed = "dial " + network + ": lookup " + host + ": ";
-        if (IpText.isIp(host)) {
+        if (IpAddresses.isIp(host)) {
             return new InetAddress[] {InetAddress.ofLiteral(host)};
         }
         if (host.matches("[0-9.]+")) {

@@ -6,7 +6,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import registry.agent.config.AgentConfig.Acl;
-import registry.agent.token.TokenUse;
+import registry.agent.token.AgentTokenType;
 import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
 
@@ -40,8 +40,8 @@ record AclBinder(Settings settings, Settings acl) {
                 asks);
         String downPolicy = text("down_policy", "acl_down_policy");
         throwIf(!DOWN_POLICIES.contains(downPolicy), "invalid ACL down policy \"%s\"", downPolicy);
-        Map<TokenUse, String> tokens = new EnumMap<>(TokenUse.class);
-        for (TokenUse use : TokenUse.values()) {
+        Map<AgentTokenType, String> tokens = new EnumMap<>(AgentTokenType.class);
+        for (AgentTokenType use : AgentTokenType.values()) {
             String token = given.text(use.toString());
             tokens.put(use, token.isEmpty() ? old(use) : token);
         }
@@ -55,7 +55,7 @@ record AclBinder(Settings settings, Settings acl) {
         return acl.has(key) || !settings.has(old) ? acl.text(key) : settings.text(old);
     }
 
-    private String old(TokenUse use) {
+    private String old(AgentTokenType use) {
         return switch (use) {
             case DEFAULT -> settings.text("acl_token");
             case AGENT -> settings.text("acl_agent_token");

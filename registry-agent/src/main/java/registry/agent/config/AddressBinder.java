@@ -12,7 +12,7 @@ import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import registry.agent.config.AgentConfig.Addresses;
-import registry.common.net.IpText;
+import registry.common.net.IpAddresses;
 
 /** Which addresses the agent listens on, and which it tells others. Source: Consul 1.9.8. */
 record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<String> warnings) {
@@ -26,7 +26,8 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
     }
 
     private String bindAddr() {
-        String text = IpText.withoutBrackets(expanded("bind_addr", settings.text("bind_addr")));
+        String text =
+                IpAddresses.withoutBrackets(expanded("bind_addr", settings.text("bind_addr")));
         throwIf(text.contains(" "), "bind_addr cannot contain multiple addresses: %s", text);
         throwIf(text.isEmpty(), "bind_addr cannot be empty");
         return ip("bind_addr", text);
@@ -46,10 +47,10 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
         if (!text.isEmpty()) {
             return specific("advertise_addr", text);
         }
-        if (!IpText.isAny(bind)) {
+        if (!IpAddresses.isAny(bind)) {
             return bind;
         }
-        boolean v6 = IpText.isV6(bind);
+        boolean v6 = IpAddresses.isV6(bind);
         List<String> found = AddressTemplate.reachable(v6, hostDefaults);
         String kind = v6 ? "public IPv6 address" : "private IPv4 address";
         throwIf(found.isEmpty(), "No %s found: set bind_addr or advertise_addr", kind);
@@ -139,20 +140,20 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
     }
 
     private static String family(String address) {
-        return IpText.isV4(address) ? "ipv4" : "ipv6";
+        return IpAddresses.isV4(address) ? "ipv4" : "ipv6";
     }
 
     private String specific(String key, String text) {
         String address = ip(key, expanded(key, text));
-        throwIf(IpText.isAny(address), "Advertise address cannot be 0.0.0.0, :: or [::]");
+        throwIf(IpAddresses.isAny(address), "Advertise address cannot be 0.0.0.0, :: or [::]");
         return address;
     }
 
     /** In the one form that others are told and compare. */
     private static String ip(String key, String text) {
-        String address = IpText.withoutBrackets(text);
-        throwIf(!IpText.isIp(address), "%s: \"%s\" is not an IP address", key, text);
-        return IpText.shortest(InetAddress.ofLiteral(address));
+        String address = IpAddresses.withoutBrackets(text);
+        throwIf(!IpAddresses.isIp(address), "%s: \"%s\" is not an IP address", key, text);
+        return IpAddresses.shortest(InetAddress.ofLiteral(address));
     }
 
     private String expanded(String key, String text) {

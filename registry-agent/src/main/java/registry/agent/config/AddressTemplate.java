@@ -17,8 +17,8 @@ import java.util.regex.Pattern;
 import java.util.regex.PatternSyntaxException;
 import java.util.stream.Stream;
 import registry.agent.config.HostDefaults.HostAddress;
+import registry.common.net.IpAddresses;
 import registry.common.net.IpNetwork;
-import registry.common.net.IpText;
 
 /**
  * Address templates as in {@code {{ GetPrivateIP }}}: text around actions in braces, each a
@@ -66,7 +66,7 @@ record AddressTemplate(String key, HostDefaults host) {
         return new AddressTemplate("", host)
                 .forwardable(!v6).stream()
                         .map(AddressTemplate::text)
-                        .filter(v6 ? IpText::isV6 : IpText::isV4)
+                        .filter(v6 ? IpAddresses::isV6 : IpAddresses::isV4)
                         .toList();
     }
 
@@ -203,7 +203,8 @@ record AddressTemplate(String key, HostDefaults host) {
             case "type" ->
                     each ->
                             values.contains("ip")
-                                    || values.contains(IpText.isV4(text(each)) ? "ipv4" : "ipv6");
+                                    || values.contains(
+                                            IpAddresses.isV4(text(each)) ? "ipv4" : "ipv6");
             case "flag", "flags" ->
                     values.stream().map(this::flag).reduce(each -> true, Predicate::and);
             default -> throw unknown(name);
@@ -289,7 +290,7 @@ record AddressTemplate(String key, HostDefaults host) {
     }
 
     private static String text(HostAddress each) {
-        return IpText.shortest(each.address()).replaceFirst("%.*", "");
+        return IpAddresses.shortest(each.address()).replaceFirst("%.*", "");
     }
 
     private static boolean isForwardable(HostAddress each) {

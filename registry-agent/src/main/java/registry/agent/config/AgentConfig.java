@@ -14,19 +14,19 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.CheckKind;
-import registry.agent.token.TokenUse;
+import registry.agent.token.AgentTokenType;
 import registry.api.Locality;
 import registry.api.Node;
 import registry.api.compat.ConsulVersion;
 import registry.common.net.HostPort;
 import registry.common.net.IpNetwork;
 import registry.common.tls.TlsFiles;
-import registry.server.config.AclConfig;
 import registry.rpc.BodyLimits;
-import registry.server.config.ServerConfig;
-import registry.rpc.encryption.Keyring;
 import registry.rpc.RequestLimits;
+import registry.rpc.encryption.Keyring;
 import registry.rpc.transport.TransportTls;
+import registry.server.config.AclConfig;
+import registry.server.config.ServerConfig;
 
 /**
  * What an agent was told by defaults, files and flags, merged and checked. Components have the
@@ -144,7 +144,7 @@ public record AgentConfig(
             String path, long rotateBytes, Duration rotateDuration, int rotateMaxFiles) {}
 
     /** {@code downPolicy} is extend-cache, async-cache, allow or deny. */
-    public record Acl(AclConfig server, String downPolicy, Map<TokenUse, String> tokens) {}
+    public record Acl(AclConfig server, String downPolicy, Map<AgentTokenType, String> tokens) {}
 
     /** {@code unix_sockets}: whose they are; empty for what the system does. */
     public record UnixSockets(String user, String group, String mode) {

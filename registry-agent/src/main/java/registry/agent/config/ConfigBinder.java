@@ -21,12 +21,12 @@ import registry.agent.config.AgentConfig.Ports;
 import registry.api.AutopilotConfig;
 import registry.api.Locality;
 import registry.common.net.HostPort;
+import registry.common.net.IpAddresses;
 import registry.common.net.IpNetwork;
-import registry.common.net.IpText;
 import registry.common.tls.TlsFiles;
-import registry.server.catalog.Metadata;
-import registry.server.config.ServerConfig;
 import registry.rpc.encryption.Keyring;
+import registry.server.catalog.MetadataValidator;
+import registry.server.config.ServerConfig;
 
 /** Binds the merged tree to the record: defaults, and the rules that concern several keys. */
 record ConfigBinder(
@@ -78,7 +78,7 @@ record ConfigBinder(
 
     private void warnOfPlainHttp(List<String> addresses) {
         for (String address : addresses) {
-            if (IpText.isIp(address) && !InetAddress.ofLiteral(address).isLoopbackAddress()) {
+            if (IpAddresses.isIp(address) && !InetAddress.ofLiteral(address).isLoopbackAddress()) {
                 warnings.accept(
                         "HTTPS wants certificates of clients, but HTTP on %s lets everybody in: set ports.http to -1, or addresses.http to 127.0.0.1"
                                 .formatted(address));
@@ -213,7 +213,7 @@ record ConfigBinder(
     private String nodeName() {
         String name = settings.text("node_name", hostDefaults.hostName()).strip();
         throwIf(name.isEmpty(), "node_name cannot be empty");
-        if (!DefinitionRules.isDnsName(name)) {
+        if (!DefinitionValidator.isDnsName(name)) {
             warnings.accept(
                     "Node name \"%s\" will not be discoverable via DNS due to invalid characters. Valid characters include all alpha-numerics and dashes."
                             .formatted(name));
@@ -229,7 +229,7 @@ record ConfigBinder(
 
     private SortedMap<String, String> nodeMeta() {
         SortedMap<String, String> meta = settings.textMap("node_meta");
-        String fault = Metadata.fault(meta).orElse("");
+        String fault = MetadataValidator.fault(meta).orElse("");
         throwIf(!fault.isEmpty(), "node_meta invalid: %s", fault);
         return meta;
     }

@@ -19,7 +19,7 @@ import registry.agent.check.CheckDefinition;
 import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.Setting.Effect;
 import registry.agent.config.SourceReader.Source;
-import registry.agent.config.SourceTree.Finding;
+import registry.agent.config.SourceValidator.Finding;
 
 /**
  * Reads all sources, checks each by itself, merges them as trees and binds the result. It keeps
@@ -145,7 +145,8 @@ public final class ConfigLoader {
     private void add(Source source) {
         var findings = new ArrayList<Finding>();
         ObjectNode tree =
-                SourceTree.check(source.name(), source.tree(), SettingsTable.CONFIG, findings::add);
+                SourceValidator.check(
+                        source.name(), source.tree(), SettingsTable.CONFIG, findings::add);
         for (Finding finding : findings) {
             judge(finding);
         }

@@ -36,8 +36,8 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
                             });
                     settings.tree().set("checks", checks);
                     ServiceDefinition service = settings.as(ServiceDefinition.class);
-                    refuse(path, DefinitionRules.serviceFault(service));
-                    refuse(path, DefinitionRules.taggedAddressFault(service.taggedAddresses()));
+                    refuse(path, DefinitionValidator.serviceFault(service));
+                    refuse(path, DefinitionValidator.taggedAddressFault(service.taggedAddresses()));
                     services.add(service);
                 });
         return services;
@@ -49,7 +49,7 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
                 .forEach((path, settings) -> {
                     program(path, settings).put("name", settings.text("name", settings.text("id")));
                     CheckDefinition check = settings.as(CheckDefinition.class);
-                    refuse(path, DefinitionRules.registeredCheckFault(check));
+                    refuse(path, DefinitionValidator.registeredCheckFault(check));
                     checks.add(check);
                 });
         return checks;

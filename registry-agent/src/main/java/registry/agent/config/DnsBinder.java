@@ -18,7 +18,7 @@ import registry.agent.config.AgentConfig.Dns;
 import registry.agent.config.AgentConfig.Soa;
 import registry.api.json.GoDuration;
 import registry.common.net.HostPort;
-import registry.common.net.IpText;
+import registry.common.net.IpAddresses;
 
 /** Binds what concerns DNS: {@code dns_config}, the domains, the recursors. */
 record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults) {
@@ -95,7 +95,7 @@ record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults) {
     private static InetSocketAddress recursor(String text) {
         try {
             HostPort at = HostPort.parse(text, DNS_PORT);
-            if (IpText.isIp(at.host()) && at.port() > 0) {
+            if (IpAddresses.isIp(at.host()) && at.port() > 0) {
                 return new InetSocketAddress(InetAddress.ofLiteral(at.host()), at.port());
             }
         } catch (IOException e) {

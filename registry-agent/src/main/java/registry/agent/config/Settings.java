@@ -19,7 +19,7 @@ import registry.agent.config.ValueType.Scalar;
 import registry.agent.config.ValueType.Section;
 import registry.agent.config.ValueType.SectionMap;
 import registry.agent.config.ValueType.Sections;
-import registry.api.json.GoNames;
+import registry.api.json.ConsulNamingStrategy;
 import registry.api.json.GoDuration;
 import registry.api.json.Json;
 
@@ -148,7 +148,7 @@ record Settings(ObjectNode tree, Section section) {
             if (setting.effect() == Effect.IGNORED || !isSet && setting.absent().isEmpty()) {
                 continue;
             }
-            String name = GoNames.of(key);
+            String name = ConsulNamingStrategy.of(key);
             switch (setting.type()) {
                 case Section unused -> json.set(name, section(key).json());
                 case Sections list -> {

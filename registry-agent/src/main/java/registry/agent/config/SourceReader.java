@@ -18,8 +18,8 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import registry.common.hcl.Hcl;
 import registry.api.json.Json;
+import registry.common.hcl.HclParser;
 import registry.common.os.DurableFiles;
 
 /** Finds the files of a configuration and reads their JSON or HCL. */
@@ -105,8 +105,8 @@ final class SourceReader {
             return parse(name, text);
         }
         try {
-            return Hcl.parse(decoded);
-        } catch (Hcl.SyntaxException e) {
+            return HclParser.parse(decoded);
+        } catch (HclParser.SyntaxException e) {
             throw new ConfigException(
                     "failed to parse %s:%d:%d: %s"
                             .formatted(name, e.line(), e.column(), e.getMessage()));

@@ -1,7 +1,7 @@
 package registry.agent.config;
 
-import static registry.agent.config.DefinitionRules.firstBroken;
-import static registry.agent.config.DefinitionRules.rule;
+import static registry.agent.config.DefinitionValidator.firstBroken;
+import static registry.agent.config.DefinitionValidator.rule;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;

@@ -30,7 +30,7 @@ record AuthoritativeAnswers(
         String datacenter,
         String domain,
         Name name,
-        CatalogReads reads,
+        DnsCatalogCache reads,
         BiFunction<RecordTarget, Asked, List<Record>> hosts) {
     private static final int PRIORITY = 1;
     private static final int MAX_NAME_SERVERS = 3;
@@ -41,7 +41,7 @@ record AuthoritativeAnswers(
      *
      * @param depth how many host names led here
      */
-    record Asked(Name name, int type, SizeLimit sizeLimit, DnsClient client, int depth) {}
+    record Asked(Name name, int type, ResponseTruncator sizeLimit, DnsPeer client, int depth) {}
 
     /** What the names of nodes and services end with. */
     String ofDatacenter() {
@@ -83,7 +83,7 @@ record AuthoritativeAnswers(
     }
 
     private ResponseBuilder named(Asked asked) {
-        List<String> labels = Names.labels(asked.name());
+        List<String> labels = DnsNames.labels(asked.name());
         List<String> before = labels.subList(0, labels.size() - name.labels() + 1);
         String last = before.isEmpty() ? "" : before.getLast();
         if (last.equals(datacenter) || QuestionName.KEYWORDS.contains(last)) {
@@ -112,7 +112,7 @@ record AuthoritativeAnswers(
     }
 
     private ResponseBuilder address(Asked asked, String digits) {
-        byte[] ip = Names.unhex(digits);
+        byte[] ip = DnsNames.unhex(digits);
         if (ip == null) {
             return missing();
         }
@@ -174,7 +174,7 @@ record AuthoritativeAnswers(
 
     /** What a prepared query finds, in its own order. */
     private ResponseBuilder prepared(Asked asked, String query) {
-        DnsClient client = asked.client();
+        DnsPeer client = asked.client();
         var found = reads.run(query, config.node().name(), client, ofDatacenter());
         DnsInstance[] all = found.instances().toArray(DnsInstance[]::new);
         return all.length == 0 && (query.startsWith("_") || reads.hasQueryBelow(query))
@@ -273,8 +273,8 @@ record AuthoritativeAnswers(
                 name,
                 DClass.IN,
                 soa.minTtl(),
-                Names.ofValid("ns", domain),
-                Names.ofValid("hostmaster", domain),
+                DnsNames.ofValid("ns", domain),
+                DnsNames.ofValid("hostmaster", domain),
                 System.currentTimeMillis() / 1000,
                 soa.refresh(),
                 soa.retry(),
@@ -282,7 +282,7 @@ record AuthoritativeAnswers(
                 soa.minTtl());
     }
 
-    private List<ResponseBuilder.Group> nameServers(DnsClient client) {
+    private List<ResponseBuilder.Group> nameServers(DnsPeer client) {
         List<DnsInstance> servers = reads.instances(SERVERS, ofDatacenter());
         return Arrays.stream(choose(servers, ""))
                 .filter(server -> server.target().ip() != null)

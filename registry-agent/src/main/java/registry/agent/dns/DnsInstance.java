@@ -55,13 +55,13 @@ record DnsInstance(
         }
         String datacenter = entry.node().datacenter();
         String there = datacenter.isEmpty() ? zone : datacenter + zone.substring(zone.indexOf('.'));
-        Name nodeName = own ? null : Names.of(entry.node().node(), "node", there);
+        Name nodeName = own ? null : DnsNames.of(entry.node().node(), "node", there);
         Name targetName =
                 nodeName != null
                         ? nodeName
                         : recordTarget.ip() == null
                                 ? recordTarget.host()
-                                : Names.of(Names.hex(recordTarget.ip()), "addr", there);
+                                : DnsNames.of(DnsNames.hex(recordTarget.ip()), "addr", there);
         if (targetName == null) {
             return null;
         }

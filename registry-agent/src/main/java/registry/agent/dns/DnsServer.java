@@ -23,9 +23,9 @@ import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
 import registry.agent.metrics.Metrics;
 import registry.api.ApiException;
-import registry.common.limit.ConnectionLimit;
+import registry.common.limit.ConnectionLimiter;
+import registry.common.os.FileDescriptorLimit;
 import registry.common.os.ListenException;
-import registry.common.os.OpenFiles;
 import registry.rpc.ServerClient;
 
 /**
@@ -42,17 +42,17 @@ public final class DnsServer implements AutoCloseable {
     private static final int BACKLOG = 128;
 
     private final AgentConfig config;
-    private final Responder responder;
-    private final Responder inMemory;
+    private final DnsQueryHandler responder;
+    private final DnsQueryHandler inMemory;
     private final ExecutorService virtualThreads = Executors.newVirtualThreadPerTaskExecutor();
     private final Semaphore waiting = new Semaphore(MOST_WAITING);
 
     /** Others than those of local names, which a dead recursor must not hold up. */
     private final Semaphore waitingElsewhere = new Semaphore(MOST_WAITING);
 
-    private final ConnectionLimit<Socket> connections =
-            new ConnectionLimit<>(
-                    Math.min(MOST_CONNECTIONS, OpenFiles.share(1)),
+    private final ConnectionLimiter<Socket> connections =
+            new ConnectionLimiter<>(
+                    Math.min(MOST_CONNECTIONS, FileDescriptorLimit.share(1)),
                     Integer.MAX_VALUE,
                     DnsServer::end);
 
@@ -66,8 +66,8 @@ public final class DnsServer implements AutoCloseable {
 
     public DnsServer(AgentConfig config, ServerClient serverClient, Metrics metrics) {
         this.config = config;
-        this.responder = new Responder(config, serverClient, metrics, true);
-        this.inMemory = new Responder(config, serverClient, metrics, false);
+        this.responder = new DnsQueryHandler(config, serverClient, metrics, true);
+        this.inMemory = new DnsQueryHandler(config, serverClient, metrics, false);
     }
 
     /**
@@ -122,13 +122,13 @@ public final class DnsServer implements AutoCloseable {
         }
     }
 
-    private void answer(UdpSockets.Datagram question, Responder by) {
-        var dnsClient = new DnsClient(question.client().getAddress(), question.local());
+    private void answer(UdpSockets.Datagram question, DnsQueryHandler by) {
+        var dnsClient = new DnsPeer(question.client().getAddress(), question.local());
         byte[] answer;
         try {
             answer = by.answer(question.packet(), false, dnsClient);
-        } catch (NotAtOnce e) {
-            Semaphore places = e == NotAtOnce.ELSEWHERE ? waitingElsewhere : waiting;
+        } catch (WouldBlockException e) {
+            Semaphore places = e == WouldBlockException.ELSEWHERE ? waitingElsewhere : waiting;
             if (places.tryAcquire()) {
                 virtualThreads.execute(() -> {
                     try {
@@ -174,7 +174,7 @@ public final class DnsServer implements AutoCloseable {
             socket.setTcpNoDelay(true);
             var in = new DataInputStream(socket.getInputStream());
             OutputStream out = socket.getOutputStream();
-            var dnsClient = new DnsClient(socket.getInetAddress(), socket.getLocalAddress());
+            var dnsClient = new DnsPeer(socket.getInetAddress(), socket.getLocalAddress());
             while (!closed) {
                 var packet = new byte[in.readUnsignedShort()];
                 in.readFully(packet);
@@ -209,11 +209,11 @@ public final class DnsServer implements AutoCloseable {
         }
     }
 
-    private byte @Nullable [] answer(byte[] packet, DnsClient client) throws InterruptedException {
+    private byte @Nullable [] answer(byte[] packet, DnsPeer client) throws InterruptedException {
         answering.acquire();
         try {
             return inMemory.answer(packet, true, client);
-        } catch (NotAtOnce e) {
+        } catch (WouldBlockException e) {
             // Others are answered meanwhile.
         } finally {
             answering.release();

@@ -34,14 +34,14 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
      * @param tagged more addresses, of which {@code lan_ipv6} and its like count
      */
     static @Nullable RecordTarget of(String address, @Nullable Map<String, String> tagged) {
-        byte[] ip = Names.address(address);
+        byte[] ip = DnsNames.address(address);
         if (ip != null) {
             String family = ip.length == V4 ? "_ipv6" : "_ipv4";
             Map<String, String> more = tagged == null ? Map.of() : tagged;
             String other = more.getOrDefault("lan" + family, more.getOrDefault("wan" + family, ""));
-            return new RecordTarget(ip, Names.address(other), null);
+            return new RecordTarget(ip, DnsNames.address(other), null);
         }
-        Name host = Names.of(address);
+        Name host = DnsNames.of(address);
         return host == null ? null : new RecordTarget(null, null, host);
     }
 

@@ -29,15 +29,15 @@ import org.xbill.DNS.OPTRecord;
 import org.xbill.DNS.Rcode;
 import org.xbill.DNS.Record;
 import org.xbill.DNS.Section;
-import registry.common.limit.ConnectionLimit;
-import registry.common.os.OpenFiles;
+import registry.common.limit.ConnectionLimiter;
+import registry.common.os.FileDescriptorLimit;
 
 /** Forwards questions for names outside the domain to other servers. */
 final class Recursors {
     private static final Logger log = LoggerFactory.getLogger(Recursors.class);
 
     /** Questions that wait: a dead recursor must not use up what local names need. */
-    private static final int MOST = Math.min(512, OpenFiles.share(1));
+    private static final int MOST = Math.min(512, FileDescriptorLimit.share(1));
 
     /** Over UDP, without EDNS. */
     private static final int SHORT_ANSWER = 512;
@@ -47,8 +47,8 @@ final class Recursors {
     private final Duration timeout;
     private final Map<Question, CompletableFuture<@Nullable Message>> pending =
             new ConcurrentHashMap<>();
-    private final ConnectionLimit<CompletableFuture<@Nullable Message>> limit =
-            new ConnectionLimit<>(MOST, Integer.MAX_VALUE, waiting -> waiting.complete(null));
+    private final ConnectionLimiter<CompletableFuture<@Nullable Message>> limit =
+            new ConnectionLimiter<>(MOST, Integer.MAX_VALUE, waiting -> waiting.complete(null));
 
     /** Defers loading the security providers until the first query is forwarded. */
     private static final class Holder {

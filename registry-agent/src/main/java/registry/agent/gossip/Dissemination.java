@@ -46,7 +46,7 @@ class Dissemination {
     /** What the neighbours are to be told, by the name of the member. */
     private final Map<String, MemberRecord> updates = new LinkedHashMap<>();
 
-    private long spreadAt = Peer.NEVER;
+    private long spreadAt = ProbeTarget.NEVER;
     private long lastSpread = Long.MIN_VALUE / 2;
     private final Map<UUID, Boolean> broadcasts = new LruMap<>(BROADCASTS);
 
@@ -80,7 +80,8 @@ class Dissemination {
     void tell(@Nullable MemberRecord to, GossipMessage message) {
         InetSocketAddress address = to == null ? null : to.at();
         if (to != null && address != null) {
-            node.act(new Output.Tell(List.of(address), message.to(List.of(to.id()))));
+            node.act(
+                    new ProtocolAction.SendMessage(List.of(address), message.to(List.of(to.id()))));
         }
     }
 
@@ -102,7 +103,7 @@ class Dissemination {
     void contact(Seed seed, boolean wantsTable) {
         GossipMessage message = wantsTable ? hello() : comparison(0, List.of());
         node.act(
-                new Output.Tell(
+                new ProtocolAction.SendMessage(
                         List.of(seed.address()),
                         seed.isJoinAddress()
                                 ? message.in(new Envelope(List.of(), seed.addressText()))
@@ -113,7 +114,7 @@ class Dissemination {
     void respondToJoin(MemberRecord to, String joinAddress) {
         var response = GossipMessage.of(node.record(), clock.upMillis(), List.of());
         node.act(
-                new Output.Tell(
+                new ProtocolAction.SendMessage(
                         List.of(Objects.requireNonNull(to.at())),
                         response.in(new Envelope(List.of(to.id()), joinAddress))));
     }
@@ -125,21 +126,21 @@ class Dissemination {
      * @param from the process that sent the message to this node, which is left out
      */
     void tellNeighbours(GossipMessage message, @Nullable UUID from) {
-        List<Peer> receivers =
+        List<ProbeTarget> receivers =
                 detector.neighbours().stream()
                         .filter(peer ->
                                 (peer.isNext || message.self() != null) && !peer.id.equals(from))
                         .toList();
         if (!receivers.isEmpty()) {
             node.act(
-                    new Output.Tell(
+                    new ProtocolAction.SendMessage(
                             receivers.stream().map(peer -> peer.at).toList(),
                             message.to(receivers.stream().map(peer -> peer.nodeId).toList())));
         }
     }
 
     /** Tells the servers at once that a process is suspect: updates take longer. */
-    void tellServers(Peer suspect) {
+    void tellServers(ProbeTarget suspect) {
         for (MemberRecord member : node.table.all()) {
             InetSocketAddress to = member.at();
             if (member.server()
@@ -149,7 +150,7 @@ class Dissemination {
                 UUID server = member.process();
                 var datagram =
                         new Datagram(Kind.SUSPECT, node.id(), server, suspect.id, suspect.at);
-                node.act(new Output.Send(datagram, to));
+                node.act(new ProtocolAction.Send(datagram, to));
             }
         }
     }
@@ -172,7 +173,7 @@ class Dissemination {
         tellNeighbours(GossipMessage.of(own, clock.upMillis(), others), null);
         updates.clear();
         lastSpread = clock.now();
-        spreadAt = Peer.NEVER;
+        spreadAt = ProbeTarget.NEVER;
     }
 
     /** Something for all members, which each passes on when it sees it for the first time. */
@@ -185,7 +186,7 @@ class Dissemination {
         if (from.equals(node.id())) {
             tellNeighbours(message.by(node.record(), clock.upMillis()), null);
         } else {
-            node.act(new Output.Deliver(message));
+            node.act(new ProtocolAction.Deliver(message));
             tellNeighbours(message.forForwarding(), from);
         }
     }
@@ -209,7 +210,7 @@ class Dissemination {
                 now + (now - settledAt > SETTLING ? RARE_COMPARE_INTERVAL : COMPARE_INTERVAL);
     }
 
-    void compare(Peer with) {
+    void compare(ProbeTarget with) {
         node.table.ofProcess(with.id).ifPresent(this::compare);
     }
 

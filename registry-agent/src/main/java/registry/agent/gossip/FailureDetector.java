@@ -10,10 +10,10 @@ import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.Datagram.Kind;
-import registry.server.leader.Members.State;
+import registry.server.leader.MembershipView.State;
 
 /**
- * Finds out which processes have failed: of the {@link Neighbours} of this node, and of those that
+ * Finds out which processes have failed: of the {@link Neighbors} of this node, and of those that
  * others suspect. A process is alive while its heartbeats (datagrams) or any other messages arrive.
  * One that is silent, or whose connection ended, is suspect. It is pinged by UDP, directly and
  * through its other neighbours, and by TCP. It has failed when it answers nobody for longer than a
@@ -48,7 +48,7 @@ class FailureDetector {
     private final LocalNode node;
     private final LocalClock clock;
     private final InetSocketAddress at;
-    private final Map<UUID, Peer> peers = new LinkedHashMap<>();
+    private final Map<UUID, ProbeTarget> peers = new LinkedHashMap<>();
     private long nextHeartbeat = Long.MIN_VALUE;
     private long wakeAt;
 
@@ -71,15 +71,15 @@ class FailureDetector {
      *
      * @return the new ones
      */
-    List<Peer> watch(Neighbours neighbours) {
+    List<ProbeTarget> watch(Neighbors neighbours) {
         peers.values().forEach(peer -> peer.isNeighbour = neighbours.all().containsKey(peer.id));
         peers.values()
                 .removeIf(peer ->
                         !peer.isNeighbour
                                 && (!peer.isSuspect() || node.table.ofProcess(peer.id).isEmpty()));
-        List<Peer> added = new ArrayList<>();
+        List<ProbeTarget> added = new ArrayList<>();
         for (MemberRecord record : neighbours.all().values()) {
-            Peer peer = peer(record);
+            ProbeTarget peer = peer(record);
             if (peer != null && !peer.isNeighbour) {
                 peer.isNeighbour = true;
                 added.add(peer);
@@ -89,20 +89,20 @@ class FailureDetector {
         return added;
     }
 
-    private @Nullable Peer peer(MemberRecord record) {
+    private @Nullable ProbeTarget peer(MemberRecord record) {
         InetSocketAddress place = record.at();
         return place == null
                 ? null
                 : peers.computeIfAbsent(
-                        record.process(), process -> new Peer(record, place, clock.now()));
+                        record.process(), process -> new ProbeTarget(record, place, clock.now()));
     }
 
-    List<Peer> neighbours() {
+    List<ProbeTarget> neighbours() {
         return peers.values().stream().filter(peer -> peer.isNeighbour).toList();
     }
 
     boolean watches(UUID process) {
-        Peer peer = peers.get(process);
+        ProbeTarget peer = peers.get(process);
         return peer != null && peer.isNeighbour;
     }
 
@@ -113,7 +113,7 @@ class FailureDetector {
      * @return false if it is suspect here already
      */
     boolean suspect(MemberRecord record) {
-        Peer peer = peer(record);
+        ProbeTarget peer = peer(record);
         if (peer == null) {
             return false;
         }
@@ -128,7 +128,7 @@ class FailureDetector {
 
     /** Probes a process whose name or ID another one has, which is no proof of its end. */
     void dispute(MemberRecord record) {
-        Peer peer = peer(record);
+        ProbeTarget peer = peer(record);
         if (peer != null) {
             peer.endsWhenRefused = true;
             suspectIn(peer, 0);
@@ -140,7 +140,7 @@ class FailureDetector {
         peers.values().removeIf(peer -> !peer.isNeighbour && peer.id.equals(process));
     }
 
-    private void suspectIn(Peer peer, long delay) {
+    private void suspectIn(ProbeTarget peer, long delay) {
         peer.suspectAt = Math.min(peer.suspectAt, clock.now() + delay);
         wakeAt = Math.min(wakeAt, clock.now() + delay);
     }
@@ -152,11 +152,11 @@ class FailureDetector {
      *
      * @return those that have failed, which are no longer watched
      */
-    List<Peer> tick() {
+    List<ProbeTarget> tick() {
         sendHeartbeats();
         wakeAt = nextHeartbeat;
-        List<Peer> failed = new ArrayList<>();
-        for (Peer peer : peers.values()) {
+        List<ProbeTarget> failed = new ArrayList<>();
+        for (ProbeTarget peer : peers.values()) {
             long next = Math.min(peer.aliveAt + SILENCE, peer.suspectAt);
             if (clock.now() >= next) {
                 probe(peer);
@@ -177,18 +177,19 @@ class FailureDetector {
             return;
         }
         nextHeartbeat = clock.now() + HEARTBEAT_INTERVAL;
-        node.lacksUdp = neighbours().stream().anyMatch(peer -> peer.heartbeatAt == Peer.NEVER);
+        node.lacksUdp =
+                neighbours().stream().anyMatch(peer -> peer.heartbeatAt == ProbeTarget.NEVER);
         neighbours()
                 .forEach(peer -> send(Kind.HEARTBEAT, node.id(), peer.id, peer.id, at, peer.at));
     }
 
-    private void probe(Peer peer) {
+    private void probe(ProbeTarget peer) {
         long now = clock.now();
         if (!peer.isProbed) {
             peer.isProbed = true;
             peer.nextProbe = now;
             // Who is only silent is not asked over TCP at first.
-            peer.probes = peer.suspectAt == Peer.NEVER ? 1 : 0;
+            peer.probes = peer.suspectAt == ProbeTarget.NEVER ? 1 : 0;
         }
         if (now < peer.nextProbe) {
             return;
@@ -204,20 +205,20 @@ class FailureDetector {
             }
         }
         if (round == 0 || round % 3 == 2) {
-            node.act(new Output.Ping(peer.at, true)); // UDP may be blocked
+            node.act(new ProtocolAction.Ping(peer.at, true)); // UDP may be blocked
         }
     }
 
     /** Other neighbours of a process, which may reach it; of one that all probe only two. */
-    private List<MemberRecord> helpers(Peer peer) {
+    private List<MemberRecord> helpers(ProbeTarget peer) {
         return node.some(
-                peer.isNeighbour ? Neighbours.ALL : 2,
-                Neighbours.of(peer.id, node.table.all()).all().values(),
+                peer.isNeighbour ? Neighbors.ALL : 2,
+                Neighbors.of(peer.id, node.table.all()).all().values(),
                 helper -> !helper.process().equals(node.id()));
     }
 
     /** Whether a process has been away for too long, or will not come back. */
-    private boolean hasFailed(Peer peer) {
+    private boolean hasFailed(ProbeTarget peer) {
         long now = clock.now();
         return peer.hasEnded
                 || now - Math.max(peer.aliveAt, peer.refusedAt) >= FAILURE
@@ -225,7 +226,7 @@ class FailureDetector {
     }
 
     /** Whether the machine of a process answers in its place. */
-    boolean isRefused(Peer peer) {
+    boolean isRefused(ProbeTarget peer) {
         return clock.now() - peer.refusedAt < SILENCE;
     }
 
@@ -238,16 +239,16 @@ class FailureDetector {
      */
     boolean onAlive(UUID process) {
         long now = clock.now();
-        Peer peer = peers.get(process);
+        ProbeTarget peer = peers.get(process);
         if (peer == null) {
             return false;
         }
         peer.aliveAt = now;
         peer.wasHeard = true;
-        if (peer.suspectAt != Peer.NEVER && now < peer.suspectAt) {
+        if (peer.suspectAt != ProbeTarget.NEVER && now < peer.suspectAt) {
             return false; // sent before the connection ended
         }
-        peer.suspectAt = Peer.NEVER;
+        peer.suspectAt = ProbeTarget.NEVER;
         peer.isProbed = false;
         peer.endsWhenRefused = false;
         peer.hasEnded = false;
@@ -264,14 +265,14 @@ class FailureDetector {
      * pass a firewall that stops them.
      */
     void onAck(UUID process) {
-        Peer peer = peers.get(process);
+        ProbeTarget peer = peers.get(process);
         if (peer != null && peer.isNeighbour && clock.now() - peer.heartbeatAt > UDP_BLOCKED) {
-            peer.heartbeatAt = Peer.NEVER;
+            peer.heartbeatAt = ProbeTarget.NEVER;
         }
     }
 
     void onConnectionLost(InetSocketAddress lost) {
-        for (Peer peer : peers.values()) {
+        for (ProbeTarget peer : peers.values()) {
             if (peer.at.equals(lost)) {
                 peer.isDisconnected = true;
                 suspectIn(peer, ENDING);
@@ -284,7 +285,7 @@ class FailureDetector {
      * that leaves, or whose name another one has, does not come back.
      */
     void onRefused(InetSocketAddress by) {
-        for (Peer peer : peers.values()) {
+        for (ProbeTarget peer : peers.values()) {
             if (peer.isProbed && peer.at.equals(by)) {
                 peer.refusedAt = clock.now();
                 peer.hasEnded |= peer.endsWhenRefused || leaves(peer);
@@ -293,7 +294,7 @@ class FailureDetector {
         }
     }
 
-    private boolean leaves(Peer peer) {
+    private boolean leaves(ProbeTarget peer) {
         return node.table
                 .ofProcess(peer.id)
                 .filter(member -> member.state() == State.LEAVING)
@@ -307,7 +308,7 @@ class FailureDetector {
         InetSocketAddress asker = datagram.address();
         switch (datagram.kind()) {
             case HEARTBEAT -> {
-                Peer peer = peers.get(source);
+                ProbeTarget peer = peers.get(source);
                 if (peer != null) {
                     peer.heartbeatAt = clock.now();
                 }
@@ -355,7 +356,7 @@ class FailureDetector {
             @Nullable InetSocketAddress to) {
         if (to != null) {
             var datagram = new Datagram(kind, source, receiver, target, about);
-            node.act(new Output.Send(datagram, to));
+            node.act(new ProtocolAction.Send(datagram, to));
         }
     }
 }

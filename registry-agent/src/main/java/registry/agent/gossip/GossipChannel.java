@@ -8,8 +8,8 @@ import registry.agent.gossip.encryption.GossipSockets;
 
 /**
  * The JGroups channel that all agents of a cluster are members of. Its stack is {@link GossipTcp}
- * and {@link SWIM}. No view of a group comes down that stack: the transport would close all
- * connections to others.
+ * and {@link GossipEventLoop}. No view of a group comes down that stack: the transport would close
+ * all connections to others.
  */
 final class GossipChannel extends JChannel {
     static final String CLUSTER = "registry";

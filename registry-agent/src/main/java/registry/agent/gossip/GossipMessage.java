@@ -44,7 +44,7 @@ record GossipMessage(
     record Envelope(List<String> to, String joinAddress) {}
 
     /**
-     * * A round of {@link KeyringRounds}.
+     * * A round of {@link KeyringManager}.
      *
      * @param key base64; empty to list
      */

@@ -20,8 +20,8 @@ import org.jgroups.util.UUID;
 import org.jgroups.util.Util;
 import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.encryption.GossipSockets;
-import registry.common.util.Bytes;
-import registry.common.limit.ClientLimit;
+import registry.common.limit.ClientQuota;
+import registry.common.util.ByteArrays;
 
 /**
  * JGroups' TCP transport, in which sending never blocks, and which limits what others send. Its own
@@ -99,7 +99,7 @@ final class GossipTcp extends TCP {
     private void send(Message message) {
         var self = (UUID) local_addr;
         byte[] bytes =
-                Bytes.of(
+                ByteArrays.of(
                         self.getMostSignificantBits(),
                         self.getLeastSignificantBits(),
                         message.getArray());
@@ -162,7 +162,7 @@ final class GossipTcp extends TCP {
                     return null;
                 });
         try (var _ =
-                length > SMALL_BYTES ? ClientLimit.GOSSIP_MESSAGES.take(stream, length) : null) {
+                length > SMALL_BYTES ? ClientQuota.GOSSIP_MESSAGES.take(stream, length) : null) {
             byte[] message = stream.readNBytes(length);
             if (message.length < length) {
                 throw new EOFException();

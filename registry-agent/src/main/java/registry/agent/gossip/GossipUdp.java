@@ -19,14 +19,14 @@ final class GossipUdp implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(GossipUdp.class);
 
     private final DatagramCipher cipher;
-    private final Consumer<Input> protocol;
+    private final Consumer<ProtocolEvent> protocol;
     private final DatagramSocket socket;
 
     /**
      * @param protocol receives all datagrams
      * @throws ListenException when another program has the port
      */
-    GossipUdp(GossipConfig config, Consumer<Input> protocol) throws ListenException {
+    GossipUdp(GossipConfig config, Consumer<ProtocolEvent> protocol) throws ListenException {
         this.cipher = new DatagramCipher(config.keyring());
         this.protocol = protocol;
         InetAddress bind = config.bindAddress();
@@ -59,7 +59,7 @@ final class GossipUdp implements AutoCloseable {
                 Datagram datagram = plain == null ? null : Datagram.read(plain, plain.length);
                 if (datagram != null) {
                     var from = (InetSocketAddress) packet.getSocketAddress();
-                    protocol.accept(new Input.Packet(datagram, from));
+                    protocol.accept(new ProtocolEvent.Packet(datagram, from));
                 }
             } catch (IOException | RuntimeException e) {
                 if (!socket.isClosed()) {

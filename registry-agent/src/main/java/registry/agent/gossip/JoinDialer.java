@@ -9,8 +9,8 @@ import java.util.List;
 import registry.agent.gossip.encryption.GossipSockets;
 import registry.api.ApiException;
 import registry.common.net.HostPort;
-import registry.common.net.IpText;
-import registry.rpc.encryption.RefusedException;
+import registry.common.net.IpAddresses;
+import registry.rpc.encryption.HandshakeRejectedException;
 
 /**
  * Checks that there are members at the addresses of a {@code join}, and adds those to the addresses
@@ -58,14 +58,14 @@ record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
         try {
             sockets.probe(target, GossipTcp.CONNECT_MILLIS);
             return target;
-        } catch (RefusedException e) {
+        } catch (HandshakeRejectedException e) {
             throw new IOException("Failed to join " + host + ": " + e.getMessage(), e);
         } catch (IOException e) {
             String why =
                     e instanceof ConnectException ? "connect: connection refused" : "i/o timeout";
             throw new IOException(
                     "Failed to join %s: dial tcp %s: %s"
-                            .formatted(host, IpText.withPort(host, target.getPort()), why),
+                            .formatted(host, IpAddresses.withPort(host, target.getPort()), why),
                     e);
         }
     }

@@ -10,7 +10,7 @@ import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
-import registry.server.leader.Members.State;
+import registry.server.leader.MembershipView.State;
 
 /**
  * This node, as the parts of {@link MembershipProtocol} share it: its own record, its clock, the
@@ -28,7 +28,7 @@ final class LocalNode {
     /** The process that has this node's name or ID and has run longer. Any thread may read it. */
     volatile @Nullable MemberRecord olderRival;
 
-    private final List<Output> outputs = new ArrayList<>();
+    private final List<ProtocolAction> outputs = new ArrayList<>();
     private MemberRecord record;
 
     LocalNode(MemberRecord record, LocalClock clock, MemberTable table, RandomGenerator random) {
@@ -49,17 +49,17 @@ final class LocalNode {
 
     // What it wants
 
-    void act(Output output) {
+    void act(ProtocolAction output) {
         outputs.add(output);
     }
 
     void log(String line, @Nullable Object... values) {
-        act(new Output.Log(false, line.formatted(values)));
+        act(new ProtocolAction.Log(false, line.formatted(values)));
     }
 
     /** All outputs since the last call. */
-    List<Output> takeOutputs() {
-        List<Output> all = List.copyOf(outputs);
+    List<ProtocolAction> takeOutputs() {
+        List<ProtocolAction> all = List.copyOf(outputs);
         outputs.clear();
         return all;
     }

@@ -11,10 +11,10 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import registry.api.Member;
 import registry.api.json.Json;
-import registry.common.net.IpText;
-import registry.server.leader.Members;
-import registry.server.leader.Members.Peer;
-import registry.server.leader.Members.State;
+import registry.common.net.IpAddresses;
+import registry.server.leader.MembershipView;
+import registry.server.leader.MembershipView.Peer;
+import registry.server.leader.MembershipView.State;
 
 /**
  * A member as it describes itself, with the state that others have seen it in. Also the wire form
@@ -67,7 +67,7 @@ record MemberRecord(
         // Each address has one spelling, so that it counts once wherever addresses are limited.
         return !name.isBlank()
                 && at != null
-                && address.equals(IpText.shortest(at.getAddress()))
+                && address.equals(IpAddresses.shortest(at.getAddress()))
                 && rpcPort >= 0
                 && rpcPort <= MAX_PORT
                 && incarnation <= wallMillis + INCARNATION_MARGIN_MILLIS;
@@ -94,7 +94,7 @@ record MemberRecord(
     int maxJsonBytes() {
         var marked = new TreeMap<>(facts);
         marked.putIfAbsent(PRUNED, "1");
-        marked.putIfAbsent(Members.ENDED, "1");
+        marked.putIfAbsent(MembershipView.ENDED, "1");
         return Json.write(
                         with(
                                 marked,
@@ -112,7 +112,7 @@ record MemberRecord(
 
     /** The record of a process that has ended on a machine that answers. */
     MemberRecord ended() {
-        return and(Members.ENDED);
+        return and(MembershipView.ENDED);
     }
 
     /** The record of a member that is to be forgotten. */

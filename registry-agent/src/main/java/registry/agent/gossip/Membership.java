@@ -3,10 +3,10 @@ package registry.agent.gossip;
 import java.util.List;
 import java.util.function.Consumer;
 import registry.api.Member;
-import registry.server.leader.Members;
+import registry.server.leader.MembershipView;
 
 /** The gossip cluster as seen from this node. */
-public interface Membership extends Members, AutoCloseable {
+public interface Membership extends MembershipView, AutoCloseable {
     /** All members this node knows, in the shape of {@code /v1/agent/members}, sorted by name. */
     List<Member> members();
 

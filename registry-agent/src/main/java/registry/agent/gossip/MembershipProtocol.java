@@ -15,16 +15,16 @@ import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.Datagram.Kind;
-import registry.server.leader.Members.State;
+import registry.server.leader.MembershipView.State;
 
 /**
  * The membership protocol of a node, after SWIM: decides who is in the cluster. Its {@link
  * FailureDetector} finds out who does not answer, and its {@link Dissemination} tells others. What
  * others say makes a member suspect; it can refute that until it is confirmed.
  *
- * <p>Until {@link Input.Started}, the node only observes. It learns the member table and checks its
- * name, but other members do not store its record. An agent that fails during startup therefore
- * does not reset the failure timer of its previous process.
+ * <p>Until {@link ProtocolEvent.Started}, the node only observes. It learns the member table and
+ * checks its name, but other members do not store its record. An agent that fails during startup
+ * therefore does not reset the failure timer of its previous process.
  *
  * <p>{@link #step} takes an event and returns the actions that follow. It uses no thread, socket or
  * clock, so that tests can simulate a cluster. One thread at a time may call it.
@@ -48,19 +48,19 @@ class MembershipProtocol {
     private final LocalNode node;
     private final LocalClock clock;
     private final MemberTable table;
-    private final NameConflict nameConflict;
+    private final NameConflictResolver nameConflict;
     private final FailureDetector detector;
     private final Dissemination dissemination;
     private final Displacements displacements;
 
     private boolean running;
     private long nextUpkeep = Long.MIN_VALUE;
-    private long nextClaim = Peer.NEVER;
+    private long nextClaim = ProbeTarget.NEVER;
 
     /** Where members may be that have not been asked yet. */
     private final Deque<Seed> seeds = new ArrayDeque<>();
 
-    private long nextSeed = Peer.NEVER;
+    private long nextSeed = ProbeTarget.NEVER;
 
     /** The last process that was said to have this node's name or ID. */
     private @Nullable MemberRecord rival;
@@ -93,7 +93,7 @@ class MembershipProtocol {
      */
     private record Suspicion(MemberRecord failure, long due) {}
 
-    MembershipProtocol(LocalNode node, NameConflict nameConflict) {
+    MembershipProtocol(LocalNode node, NameConflictResolver nameConflict) {
         this.node = node;
         this.clock = node.clock;
         this.table = node.table;
@@ -104,43 +104,43 @@ class MembershipProtocol {
     }
 
     /**
-     * Takes in what has happened. The first input is a {@link Input.Tick}.
+     * Takes in what has happened. The first input is a {@link ProtocolEvent.Tick}.
      *
      * @param time milliseconds that only grow
      */
-    List<Output> step(long time, Input input) {
+    List<ProtocolAction> step(long time, ProtocolEvent input) {
         long delay = clock.advance(time, running ? due() : time);
         if (delay > FailureDetector.SILENCE) {
             node.log("this process was paused: millis=%d", delay);
             onAbsence();
         }
         switch (input) {
-            case Input.Tick tick -> onTick(tick.wallMillis());
-            case Input.Seeds found -> lookFor(found.seeds());
-            case Input.Started _ -> onStarted();
-            case Input.Packet packet -> onDatagram(packet.datagram(), packet.from());
-            case Input.Ping ping -> onPing(ping.from(), ping.wantsAck());
-            case Input.Message message -> onMessage(message.from(), message.message());
-            case Input.ConnectionLost lost -> detector.onConnectionLost(lost.at());
-            case Input.Refused refused -> onRefused(refused.at());
-            case Input.Broadcast own -> dissemination.broadcast(node.id(), own.message());
-            case Input.Publish facts -> {
+            case ProtocolEvent.Tick tick -> onTick(tick.wallMillis());
+            case ProtocolEvent.Seeds found -> lookFor(found.seeds());
+            case ProtocolEvent.Started _ -> onStarted();
+            case ProtocolEvent.Packet packet -> onDatagram(packet.datagram(), packet.from());
+            case ProtocolEvent.Ping ping -> onPing(ping.from(), ping.wantsAck());
+            case ProtocolEvent.Message message -> onMessage(message.from(), message.message());
+            case ProtocolEvent.ConnectionLost lost -> detector.onConnectionLost(lost.at());
+            case ProtocolEvent.Refused refused -> onRefused(refused.at());
+            case ProtocolEvent.Broadcast own -> dissemination.broadcast(node.id(), own.message());
+            case ProtocolEvent.Publish facts -> {
                 node.publish(facts.facts());
                 announce();
             }
-            case Input.Leave leave -> leave();
-            case Input.ForceLeave order -> forceLeave(order.name(), order.prune());
+            case ProtocolEvent.Leave leave -> leave();
+            case ProtocolEvent.ForceLeave order -> forceLeave(order.name(), order.prune());
         }
         displacements.takeUnrefuted().forEach(update -> apply(update, null, true));
         if (changed) {
             changed = false;
             List<MemberRecord> all = table.all();
             // A comparison also opens the connection, whose end tells that the process has ended.
-            detector.watch(Neighbours.of(node.id(), node.isStarting() ? List.of() : all))
+            detector.watch(Neighbors.of(node.id(), node.isStarting() ? List.of() : all))
                     .forEach(dissemination::compare);
             failed = all.stream().filter(member -> member.state() == State.FAILED).toList();
             alive = Math.max(1, (int) all.stream().filter(MemberRecord::lives).count());
-            node.act(new Output.Changed());
+            node.act(new ProtocolAction.Changed());
         }
         if (clock.now() >= dissemination.spreadAt()) {
             dissemination.spread();
@@ -173,7 +173,7 @@ class MembershipProtocol {
     }
 
     private void upkeep() {
-        List<Peer> neighbours = detector.neighbours();
+        List<ProbeTarget> neighbours = detector.neighbours();
         if (!neighbours.isEmpty()) {
             nameConflict.metOthers(time());
         }
@@ -185,7 +185,7 @@ class MembershipProtocol {
         changed |= table.reap(clock.wall());
     }
 
-    /** When the next {@link Input.Tick} has to come at the latest. */
+    /** When the next {@link ProtocolEvent.Tick} has to come at the latest. */
     long wakeAt() {
         return clock.timeOf(due());
     }
@@ -219,7 +219,7 @@ class MembershipProtocol {
         boolean isAlone = table.all().stream().noneMatch(this::isLivePeer);
         Set<InetSocketAddress> live = table.addresses();
         seeds.removeIf(seed -> live.contains(seed.address()) || !isAlone && isReconnected(seed));
-        nextSeed = seeds.isEmpty() ? Peer.NEVER : clock.now() + SEED_INTERVAL;
+        nextSeed = seeds.isEmpty() ? ProbeTarget.NEVER : clock.now() + SEED_INTERVAL;
         Seed seed = seeds.poll();
         if (seed != null) {
             dissemination.contact(seed, isAlone);
@@ -248,7 +248,7 @@ class MembershipProtocol {
         servers.forEach(server -> dissemination.tell(server, List.of()));
         awaitsServerAck = !servers.isEmpty();
         if (!awaitsServerAck) {
-            node.act(new Output.Announced());
+            node.act(new ProtocolAction.Announced());
         }
     }
 
@@ -275,12 +275,12 @@ class MembershipProtocol {
         node.leave();
         announce();
         dissemination.spread();
-        for (Peer peer : detector.neighbours()) {
+        for (ProbeTarget peer : detector.neighbours()) {
             leaveAcks.add(peer.id);
-            node.act(new Output.Ping(peer.at, true));
+            node.act(new ProtocolAction.Ping(peer.at, true));
         }
         if (leaveAcks.isEmpty()) {
-            node.act(new Output.Left());
+            node.act(new ProtocolAction.Left());
         }
     }
 
@@ -320,17 +320,17 @@ class MembershipProtocol {
         if (wantsAck) {
             table.ofProcess(from)
                     .map(MemberRecord::at)
-                    .ifPresent(place -> node.act(new Output.Ping(place, false)));
+                    .ifPresent(place -> node.act(new ProtocolAction.Ping(place, false)));
             return;
         }
         detector.onAck(from);
         if (awaitsServerAck && table.ofProcess(from).filter(MemberRecord::server).isPresent()) {
             awaitsServerAck = false;
             nameConflict.accept();
-            node.act(new Output.Announced());
+            node.act(new ProtocolAction.Announced());
         }
         if (leaveAcks.remove(from) && leaveAcks.isEmpty()) {
-            node.act(new Output.Left());
+            node.act(new ProtocolAction.Left());
         }
     }
 
@@ -377,7 +377,7 @@ class MembershipProtocol {
                         .toList();
         dissemination.broadcast(from, message);
         if (message.keyringAnswer() != null) {
-            node.act(new Output.Deliver(GossipMessage.answer(message.keyringAnswer())));
+            node.act(new ProtocolAction.Deliver(GossipMessage.answer(message.keyringAnswer())));
         }
         MemberRecord before = node.record();
         members.forEach(member -> onUpdate(member, from));
@@ -415,10 +415,10 @@ class MembershipProtocol {
         if (envelope.to().isEmpty()) {
             dissemination.respondToJoin(sender, envelope.joinAddress());
         } else {
-            node.act(new Output.JoinResponse(envelope.joinAddress(), sender));
+            node.act(new ProtocolAction.JoinResponse(envelope.joinAddress(), sender));
         }
         if (!isUsable(sender)) {
-            node.act(new Output.WrongDatacenter(sender));
+            node.act(new ProtocolAction.WrongDatacenter(sender));
         }
     }
 
@@ -454,7 +454,7 @@ class MembershipProtocol {
         onUpdate(record, record.process());
         MemberRecord stored = table.find(record.name()).orElse(record);
         if (isNewProcess && isServer() && stored.equals(record)) {
-            node.act(new Output.Ping(Objects.requireNonNull(record.at()), false));
+            node.act(new ProtocolAction.Ping(Objects.requireNonNull(record.at()), false));
         } else if (isContradiction(stored, record)) {
             dissemination.tell(record, GossipMessage.of(null, 0, List.of(stored)));
         }
@@ -479,11 +479,11 @@ class MembershipProtocol {
 
     // Suspect, refute, confirm
 
-    private void onFailure(Peer peer) {
+    private void onFailure(ProbeTarget peer) {
         node.log(
                 "member does not answer: node=%s address=%s silent_millis=%d refused=%b",
                 peer.name, peer.at, clock.now() - peer.aliveAt, detector.isRefused(peer));
-        node.act(new Output.Disconnect(peer.at));
+        node.act(new ProtocolAction.Disconnect(peer.at));
         if (peer.isNeighbour) {
             dissemination.tellServers(peer);
         }
@@ -641,10 +641,10 @@ class MembershipProtocol {
         }
         node.olderRival = record;
         if (nameConflict.claimed(time())) {
-            node.act(new Output.GiveUp(record.refusal()));
+            node.act(new ProtocolAction.GiveUp(record.refusal()));
         } else if (nameConflict.isAccepted()) {
             String line = "name conflict, this agent goes on without being seen by others: ";
-            node.act(new Output.Log(true, line + record.refusal()));
+            node.act(new ProtocolAction.Log(true, line + record.refusal()));
         }
         claimSoon(record);
     }
@@ -661,7 +661,7 @@ class MembershipProtocol {
 
     /** Asks the process that has this node's name. */
     private void claimName() {
-        nextClaim = Peer.NEVER;
+        nextClaim = ProbeTarget.NEVER;
         if (rival != null) {
             dissemination.greet(rival);
         }

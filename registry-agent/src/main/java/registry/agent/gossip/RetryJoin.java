@@ -22,7 +22,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.Json;
 import registry.common.net.HostPort;
-import registry.common.net.IpText;
+import registry.common.net.IpAddresses;
 import registry.common.os.DurableFiles;
 
 /**
@@ -162,7 +162,7 @@ final class RetryJoin {
         Map<String, String> next = new TreeMap<>();
         for (MemberRecord member : members) {
             if (!isSelf.test(Objects.requireNonNull(member.at()))) {
-                next.put(IpText.withPort(member.address(), member.port()), member.id());
+                next.put(IpAddresses.withPort(member.address(), member.port()), member.id());
             }
         }
         boolean hasChanged = !next.equals(remembered);

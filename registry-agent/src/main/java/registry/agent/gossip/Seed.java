@@ -1,7 +1,7 @@
 package registry.agent.gossip;
 
 import java.net.InetSocketAddress;
-import registry.common.net.IpText;
+import registry.common.net.IpAddresses;
 
 /**
  * An address at which a member may be found.
@@ -16,7 +16,7 @@ record Seed(InetSocketAddress address, String nodeId) {
 
     /** Returns the address as {@code ip:port}. */
     String addressText() {
-        return IpText.withPort(IpText.shortest(address.getAddress()), address.getPort());
+        return IpAddresses.withPort(IpAddresses.shortest(address.getAddress()), address.getPort());
     }
 
     boolean isJoinAddress() {

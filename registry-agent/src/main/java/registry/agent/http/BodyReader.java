@@ -9,11 +9,11 @@ import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.io.Content;
 import org.eclipse.jetty.server.Request;
 import registry.agent.config.AgentConfig.Limits;
-import registry.agent.http.Routing.Routed;
+import registry.agent.http.RouteMatch.Routed;
 import registry.agent.http.route.Route;
 import registry.api.ApiException;
-import registry.common.limit.ClientLimit;
-import registry.rpc.Trait;
+import registry.common.limit.ClientQuota;
+import registry.rpc.RouteFlag;
 
 /**
  * Reads bodies of requests into memory, on threads that may wait. A body that is too long or too
@@ -90,7 +90,7 @@ final class BodyReader {
 
     /** The request is carried out: its client may take any time to read the answer. */
     static void release(Request request) {
-        if (request.getAttribute(PERMIT) instanceof ClientLimit.Permit permit) {
+        if (request.getAttribute(PERMIT) instanceof ClientQuota.Permit permit) {
             permit.close();
         }
     }
@@ -154,18 +154,18 @@ final class BodyReader {
      * with default values and serialized again, which can make a short body many times longer.
      */
     private static long decodedSize(Route route, long bytes) {
-        return route.is(Trait.TXN_BODY)
+        return route.is(RouteFlag.TXN_BODY)
                 ? bytes + Math.min(TXN_GROWTH_FACTOR * bytes, MAX_TXN_GROWTH)
                 : bytes;
     }
 
     private static void take(Request request, Object client, long bytes) {
         try {
-            ClientLimit.Permit permit = ClientLimit.HTTP_BODIES.take(client, bytes);
+            ClientQuota.Permit permit = ClientQuota.HTTP_BODIES.take(client, bytes);
             request.setAttribute(PERMIT, permit);
             Request.addCompletionListener(request, failure -> permit.close());
         } catch (InterruptedException e) {
-            throw ClientLimit.exhausted();
+            throw ClientQuota.exhausted();
         }
     }
 

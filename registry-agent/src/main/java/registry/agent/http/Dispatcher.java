@@ -14,18 +14,18 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
-import registry.agent.http.Routing.Routed;
-import registry.agent.http.route.Request;
+import registry.agent.http.RouteMatch.Routed;
+import registry.agent.http.route.AclCache;
+import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.Route;
 import registry.agent.http.route.RouteTable;
-import registry.agent.http.route.TokenRights;
 import registry.agent.metrics.Metrics;
 import registry.agent.metrics.Series;
 import registry.api.ApiException;
+import registry.common.limit.LogRateLimiter;
 import registry.common.os.DurableFiles;
-import registry.common.limit.LogLimit;
-import registry.rpc.Answer;
-import registry.rpc.Trait;
+import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
 
 /**
  * Calls the handlers of routes: checks the rights of a request before, turns errors into answers,
@@ -35,14 +35,14 @@ final class Dispatcher {
     private static final Logger LOG = LoggerFactory.getLogger(Dispatcher.class);
     private static final byte[] UNKNOWN_TOKEN = "ACL not found".getBytes(UTF_8);
     private final AgentConfig config;
-    private final TokenRights tokens;
-    private final LogLimit unknownTokenLog = new LogLimit(Duration.ofSeconds(5));
+    private final AclCache tokens;
+    private final LogRateLimiter unknownTokenLog = new LogRateLimiter(Duration.ofSeconds(5));
     private final AtomicLong unknownTokens = new AtomicLong();
 
     /** By route, each of which is one object. */
     private final Map<Route, Series> series = new IdentityHashMap<>();
 
-    Dispatcher(RouteTable routes, AgentConfig config, Metrics metrics, TokenRights tokens) {
+    Dispatcher(RouteTable routes, AgentConfig config, Metrics metrics, AclCache tokens) {
         this.tokens = tokens;
         this.config = config;
         for (Route route : routes.all()) {
@@ -50,26 +50,26 @@ final class Dispatcher {
         }
     }
 
-    /** The answer to a {@link Trait#READ}, if it is in memory; else null. Never waits. */
-    @Nullable Answer now(Routed routed) {
+    /** The answer to a {@link RouteFlag#READ}, if it is in memory; else null. Never waits. */
+    @Nullable ApiResponse now(Routed routed) {
         return answer(routed, routed.route().handler()::now);
     }
 
     /** Calls the handler of a route; whatever it throws becomes an answer too. Blocks. */
-    Answer answer(Routed routed) {
+    ApiResponse answer(Routed routed) {
         return Objects.requireNonNull(answer(routed, routed.route().handler()::answer));
     }
 
     /** A handler, or its part that does not wait. */
     @FunctionalInterface
     private interface Call {
-        @Nullable Answer answer(Request request) throws IOException, InterruptedException;
+        @Nullable ApiResponse answer(ApiRequest request) throws IOException, InterruptedException;
     }
 
-    private @Nullable Answer answer(Routed routed, Call call) {
+    private @Nullable ApiResponse answer(Routed routed, Call call) {
         long begin = System.nanoTime();
-        Request request = routed.request();
-        Answer answer;
+        ApiRequest request = routed.request();
+        ApiResponse answer;
         try {
             check(routed);
             answer = call.answer(request);
@@ -77,19 +77,19 @@ final class Dispatcher {
                 return null;
             }
         } catch (ApiException e) {
-            answer = Answer.of(e);
+            answer = ApiResponse.of(e);
         } catch (InterruptedException e) {
             // The client has gone, or the agent stops.
             Thread.currentThread().interrupt();
-            answer = Answer.text(500, "interrupted");
+            answer = ApiResponse.text(500, "interrupted");
         } catch (IOException e) {
             LOG.warn("request failed: path={} error={}", request.path(), e.toString());
-            answer = Answer.text(500, "Internal error: " + DurableFiles.explain(e));
+            answer = ApiResponse.text(500, "Internal error: " + DurableFiles.explain(e));
         } catch (RuntimeException | Error e) {
             // An error, too: the system may refuse a thread, and the client would wait for ever.
             Route route = routed.route();
             LOG.error("request failed: method={} path={}", route.method(), route.path(), e);
-            answer = Answer.text(500, "Internal error, see the agent's log");
+            answer = ApiResponse.text(500, "Internal error, see the agent's log");
         }
         if (answer.status() == 403
                 && Arrays.equals(answer.body(), UNKNOWN_TOKEN)
@@ -103,7 +103,7 @@ final class Dispatcher {
         return answer;
     }
 
-    private void logUnknownToken(Request request) {
+    private void logUnknownToken(ApiRequest request) {
         long count = unknownTokens.incrementAndGet();
         if (unknownTokenLog.allows("")) {
             InetAddress client = request.client();
@@ -125,21 +125,21 @@ final class Dispatcher {
 
     /** Refuses a request that its handler need not see. */
     private void check(Routed routed) {
-        Request request = routed.request();
+        ApiRequest request = routed.request();
         Route route = routed.route();
         boolean elsewhere = isElsewhere(request);
         if (request.known() != null
                 && route.need().isLocal()
-                && !(route.is(Trait.FORWARDED) && elsewhere)) {
+                && !(route.is(RouteFlag.FORWARDED) && elsewhere)) {
             tokens.load(request.token());
             route.need().check(request, config.node().name());
         }
-        if (route.is(Trait.DATACENTER) && elsewhere) {
+        if (route.is(RouteFlag.DATACENTER) && elsewhere) {
             throw ApiException.noPathToDatacenter();
         }
     }
 
-    private boolean isElsewhere(Request request) {
+    private boolean isElsewhere(ApiRequest request) {
         String datacenter = request.query().first("dc");
         return !datacenter.isEmpty() && !datacenter.equals(config.node().datacenter());
     }

@@ -10,7 +10,7 @@ import java.util.zip.Deflater;
 import java.util.zip.GZIPOutputStream;
 import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.server.Request;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 
 /** Compresses bodies for clients that take it. */
 final class Gzip {
@@ -26,9 +26,10 @@ final class Gzip {
     private record Zipped(byte[] plain, byte[] zipped) {}
 
     /** Whether an answer goes out compressed if it is long: not when it is already. */
-    static boolean isAccepted(Request request, Answer answer) {
+    static boolean isAccepted(Request request, ApiResponse answer) {
         return !String.valueOf(answer.contentType()).endsWith("gzip")
-                && Answer.isAccepted(request.getHeaders().get(HttpHeader.ACCEPT_ENCODING), "gzip");
+                && ApiResponse.isAccepted(
+                        request.getHeaders().get(HttpHeader.ACCEPT_ENCODING), "gzip");
     }
 
     static OutputStream stream(OutputStream out) throws IOException {

@@ -25,13 +25,13 @@ import registry.agent.http.forward.ClusterRoutes;
 import registry.agent.http.listener.HttpListeners;
 import registry.agent.http.local.AgentControl;
 import registry.agent.http.local.LocalRoutes;
+import registry.agent.http.route.AclCache;
 import registry.agent.http.route.RouteTable;
-import registry.agent.http.route.TokenRights;
 import registry.agent.local.LocalState;
 import registry.agent.metrics.Metrics;
-import registry.common.os.OpenFiles;
+import registry.common.os.FileDescriptorLimit;
 import registry.common.tls.TlsFiles;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 
 /** The HTTP API of an agent: all routes, served by Jetty and Javalin. */
@@ -51,8 +51,8 @@ public final class HttpApi implements AutoCloseable {
 
     private final RouteTable routes;
     private final ExecutorService virtualThreads = Executors.newVirtualThreadPerTaskExecutor();
-    private final Set<Interruptible> live = ConcurrentHashMap.newKeySet();
-    private final TokenRights tokens;
+    private final Set<RequestCancellation> live = ConcurrentHashMap.newKeySet();
+    private final AclCache tokens;
     private final HttpListeners listeners;
     private final Server jetty;
 
@@ -63,7 +63,7 @@ public final class HttpApi implements AutoCloseable {
             Membership membership,
             AgentControl control,
             Metrics metrics) {
-        tokens = new TokenRights(serverClient, control.tokens(), config, virtualThreads);
+        tokens = new AclCache(serverClient, control.tokens(), config, virtualThreads);
         local.restrictAliases(tokens::allows);
         var table = RouteTable.builder();
         ClusterRoutes.addTo(table, serverClient, config, membership);
@@ -72,9 +72,10 @@ public final class HttpApi implements AutoCloseable {
         var router = new RequestRouter(routes, config, tokens);
         var dispatcher = new Dispatcher(routes, config, metrics, tokens);
         var connections =
-                new ClientConnections(
-                        config.http().limits().httpMaxConnsPerClient(), OpenFiles.share(9));
-        var writer = new AnswerWriter(config);
+                new PerClientConnectionLimiter(
+                        config.http().limits().httpMaxConnsPerClient(),
+                        FileDescriptorLimit.share(9));
+        var writer = new ResponseWriter(config);
         jetty = jetty();
         var services =
                 new Exchange.Services(
@@ -84,7 +85,7 @@ public final class HttpApi implements AutoCloseable {
                         new JavalinRoutes(jetty, routes),
                         writer,
                         live);
-        jetty.setHandler(new CoreHandler(router, connections, services));
+        jetty.setHandler(new RootHandler(router, connections, services));
         listeners = new HttpListeners(jetty, config, connections);
     }
 
@@ -98,7 +99,7 @@ public final class HttpApi implements AutoCloseable {
         var jetty = new Server(threads);
         jetty.setErrorHandler(HttpApi::writeError);
         // Those above it wait until others end.
-        jetty.addBean(new NetworkConnectionLimit(OpenFiles.share(10), jetty));
+        jetty.addBean(new NetworkConnectionLimit(FileDescriptorLimit.share(10), jetty));
         return jetty;
     }
 
@@ -150,7 +151,7 @@ public final class HttpApi implements AutoCloseable {
     /** Ends live answers and stops listening; requests under way are cut. */
     @Override
     public void close() {
-        live.forEach(Interruptible::interrupt);
+        live.forEach(RequestCancellation::interrupt);
         long end = System.nanoTime() + PATIENCE.toNanos();
         while (!live.isEmpty() && System.nanoTime() < end) {
             LockSupport.parkNanos(1_000_000);
@@ -173,7 +174,7 @@ public final class HttpApi implements AutoCloseable {
             status = HttpStatus.BAD_REQUEST_400;
             response.setStatus(status);
         }
-        response.getHeaders().put(HttpHeader.CONTENT_TYPE, Answer.TEXT);
+        response.getHeaders().put(HttpHeader.CONTENT_TYPE, ApiResponse.TEXT);
         response.getHeaders().put("X-Content-Type-Options", "nosniff");
         // Jetty closes the connection after most of these errors, so the client must be informed.
         response.getHeaders().put(HttpHeader.CONNECTION, "close");

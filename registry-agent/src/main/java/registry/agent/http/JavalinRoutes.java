@@ -23,7 +23,7 @@ import org.eclipse.jetty.util.component.ContainerLifeCycle;
 import org.jspecify.annotations.Nullable;
 import registry.agent.http.route.Route;
 import registry.agent.http.route.RouteTable;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.Header;
 
 /**
@@ -37,7 +37,7 @@ final class JavalinRoutes extends ContainerLifeCycle {
     private static final String CALL = "registry.call";
 
     /** What {@link #CALL} holds: the route's handler, and the response below the servlet layer. */
-    private record Call(Supplier<Answer> handler, Sent response) {}
+    private record Call(Supplier<ApiResponse> handler, Sent response) {}
 
     /**
      * Ends the connection where Javalin would end an answer that was cut off as if it were whole.
@@ -79,7 +79,7 @@ final class JavalinRoutes extends ContainerLifeCycle {
             Response response,
             Callback callback,
             Route route,
-            Supplier<Answer> call)
+            Supplier<ApiResponse> call)
             throws Exception {
         var sent = new Sent(request, response);
         request.setAttribute(CALL, new Call(call, sent));
@@ -128,7 +128,7 @@ final class JavalinRoutes extends ContainerLifeCycle {
         return (Call) context.req().getAttribute(CALL);
     }
 
-    private static void write(Context context, Answer answer) throws IOException {
+    private static void write(Context context, ApiResponse answer) throws IOException {
         HttpServletResponse response = context.res();
         response.setStatus(answer.status());
         response.setContentType(answer.contentType());
@@ -155,7 +155,7 @@ final class JavalinRoutes extends ContainerLifeCycle {
             if (context.res().isCommitted()) {
                 call(context).response().cut = cause;
             } else {
-                write(context, Answer.of(Exchange.refusal(cause)));
+                write(context, ApiResponse.of(Exchange.refusal(cause)));
             }
         } catch (IOException e) {
             // The client has gone.

@@ -7,48 +7,48 @@ import java.util.function.UnaryOperator;
 import org.eclipse.jetty.http.HttpFields;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
-import registry.agent.http.Routing.Refused;
+import registry.agent.http.RouteMatch.Refused;
+import registry.agent.http.route.AclCache;
+import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.QueryString;
-import registry.agent.http.route.Request;
 import registry.agent.http.route.Route;
 import registry.agent.http.route.RouteTable;
-import registry.agent.http.route.TokenRights;
-import registry.agent.http.route.UrlText;
+import registry.agent.http.route.UrlCodec;
 import registry.api.ApiException;
 import registry.common.net.PercentEncoding;
-import registry.rpc.Answer;
-import registry.rpc.Trait;
+import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
 
 /**
  * Finds the route of a request by its head, or refuses it: paths, redirects, methods, and the
  * access rules of the configuration. Source: Consul 1.9.8.
  */
 final class RequestRouter {
-    private static final Answer BANNER = Answer.text(200, "Consul Agent");
-    private static final Answer UNKNOWN = Answer.empty(404);
-    private static final Answer NO_PAGE =
-            Answer.text(404, "The web page is off, see ui_config { enabled = true }");
-    private static final Answer UNPRINTABLE = Answer.empty(400);
+    private static final ApiResponse BANNER = ApiResponse.text(200, "Consul Agent");
+    private static final ApiResponse UNKNOWN = ApiResponse.empty(404);
+    private static final ApiResponse NO_PAGE =
+            ApiResponse.text(404, "The web page is off, see ui_config { enabled = true }");
+    private static final ApiResponse UNPRINTABLE = ApiResponse.empty(400);
 
     /** Clients follow a redirect without the body, and would store an empty value elsewhere. */
-    private static final Answer NOT_CLEAN =
-            Answer.text(
+    private static final ApiResponse NOT_CLEAN =
+            ApiResponse.text(
                     400,
                     "The key has an empty part, \".\" or \"..\": to write it, send the header X-Registry-Path: exact");
 
-    private static final Answer NOT_A_PATH = Answer.text(400, "Bad path encoding");
+    private static final ApiResponse NOT_A_PATH = ApiResponse.text(400, "Bad path encoding");
 
     private static final List<String> OTHER_CLUSTERS = List.of("peer", "sg", "sameness-group");
 
     private final RouteTable routes;
     private final AgentConfig config;
-    private final Guards guards;
-    private final TokenRights tokens;
+    private final HttpAccessRules guards;
+    private final AclCache tokens;
 
-    RequestRouter(RouteTable routes, AgentConfig config, TokenRights tokens) {
+    RequestRouter(RouteTable routes, AgentConfig config, AclCache tokens) {
         this.routes = routes;
         this.config = config;
-        this.guards = new Guards(config);
+        this.guards = new HttpAccessRules(config);
         this.tokens = tokens;
     }
 
@@ -71,7 +71,7 @@ final class RequestRouter {
                     request.getHttpURI().getPath(),
                     request.getHttpURI().getQuery(),
                     name -> name == null ? null : fields.get(name),
-                    ClientConnections.addressOf(
+                    PerClientConnectionLimiter.addressOf(
                             request.getConnectionMetaData().getRemoteSocketAddress()));
         }
 
@@ -80,36 +80,36 @@ final class RequestRouter {
         }
     }
 
-    Routing route(org.eclipse.jetty.server.Request request) {
+    RouteMatch route(org.eclipse.jetty.server.Request request) {
         Head head = Head.of(request);
-        String path = head.path == null ? null : UrlText.decodePath(head.path);
+        String path = head.path == null ? null : UrlCodec.decodePath(head.path);
         if (path == null || !path.startsWith("/")) {
             return new Refused(NOT_A_PATH);
         }
         boolean isPrintable =
-                config.http().disableUnprintableCharFilter() || UrlText.isPrintable(path);
-        if (!(isPrintable && UrlText.isClean(path))
+                config.http().disableUnprintableCharFilter() || UrlCodec.isPrintable(path);
+        if (!(isPrintable && UrlCodec.isClean(path))
                 && !namesRegistration(path)
                 && !"exact".equals(head.headers.apply("X-Registry-Path"))) {
             if (isPrintable && head.isWrite() && path.startsWith("/v1/kv/")) {
                 return new Refused(NOT_CLEAN);
             }
-            return isPrintable ? redirect(head, UrlText.clean(path)) : new Refused(UNPRINTABLE);
+            return isPrintable ? redirect(head, UrlCodec.clean(path)) : new Refused(UNPRINTABLE);
         }
         String hostFault = guards.hostFault(head.client, head.headers);
         if (hostFault == null) {
             return route(head, path);
         }
         // A page that rebinds its name does not know a token, so a valid token exempts the request.
-        var rejected = new Refused(Answer.text(403, hostFault));
+        var rejected = new Refused(ApiResponse.text(403, hostFault));
         String secret = tokens.isOn() ? sentToken(head) : "";
         return secret.isEmpty()
                 ? rejected
-                : new Routing.Deferred(() -> {
+                : new RouteMatch.Deferred(() -> {
                     try {
                         return tokens.authenticates(secret) ? route(head, path) : rejected;
                     } catch (ApiException e) {
-                        return new Refused(Answer.of(e));
+                        return new Refused(ApiResponse.of(e));
                     }
                 });
     }
@@ -118,15 +118,16 @@ final class RequestRouter {
     private static String sentToken(Head head) {
         try {
             QueryString query = QueryString.parse(head.query);
-            return query == null ? "" : TokenRights.sent(query, head.headers);
+            return query == null ? "" : AclCache.sent(query, head.headers);
         } catch (ApiException tooManyParameters) {
             return "";
         }
     }
 
-    private Routing route(Head head, String path) {
+    private RouteMatch route(Head head, String path) {
         if (head.isWrite() && guards.isCrossSite(head.headers)) {
-            return new Refused(Answer.text(403, "A page of another site may not change anything"));
+            return new Refused(
+                    ApiResponse.text(403, "A page of another site may not change anything"));
         }
         RouteTable.Resource resource = routes.find(path);
         if (resource == null) {
@@ -146,35 +147,35 @@ final class RequestRouter {
         return path.startsWith("/v1/agent/service/") || path.startsWith("/v1/agent/check/");
     }
 
-    private Routing route(Head head, String path, RouteTable.Resource resource) {
+    private RouteMatch route(Head head, String path, RouteTable.Resource resource) {
         String method = head.method;
         QueryString query;
         try {
             query = QueryString.parse(head.query);
         } catch (ApiException e) {
-            return new Refused(Answer.of(e));
+            return new Refused(ApiResponse.of(e));
         }
         if (query == null) {
-            return new Refused(Answer.empty(500));
+            return new Refused(ApiResponse.empty(500));
         }
         if (guards.blocks(path)) {
-            return new Refused(Answer.text(403, "Endpoint is blocked by agent configuration"));
+            return new Refused(ApiResponse.text(403, "Endpoint is blocked by agent configuration"));
         }
         if (method.equals("OPTIONS")) {
-            return new Refused(Answer.empty(200).with("Allow", resource.allow()));
+            return new Refused(ApiResponse.empty(200).with("Allow", resource.allow()));
         }
         Route route = resource.byMethod().get(method);
         if (route == null) {
             return new Refused(
-                    Answer.text(405, "method " + method + " not allowed")
+                    ApiResponse.text(405, "method " + method + " not allowed")
                             .with("Allow", resource.allow()));
         }
         if (head.isWrite() && !guards.mayWrite(head.client)) {
-            return new Refused(Answer.text(403, "Access is restricted"));
+            return new Refused(ApiResponse.text(403, "Access is restricted"));
         }
         boolean pretty = config.node().devMode() || query.has("pretty");
         var request =
-                new Request(
+                new ApiRequest(
                         method,
                         path,
                         resource.restOf(path),
@@ -184,16 +185,16 @@ final class RequestRouter {
                         tokens.secret(query, head.headers),
                         tokens.isOn() ? tokens : null,
                         pretty,
-                        Request.NO_BODY,
+                        ApiRequest.NO_BODY,
                         InputStream.nullInputStream());
-        String tenancy = tenancyFault(request, route.is(Trait.NAMESPACED));
+        String tenancy = tenancyFault(request, route.is(RouteFlag.NAMESPACED));
         return tenancy == null
-                ? new Routing.Routed(route, request)
-                : new Refused(Answer.text(400, "Bad request: Invalid " + tenancy));
+                ? new RouteMatch.Routed(route, request)
+                : new Refused(ApiResponse.text(400, "Bad request: Invalid " + tenancy));
     }
 
     /** Why another namespace, partition or cluster can't be asked; null when none is meant. */
-    private static @Nullable String tenancyFault(Request request, boolean namespaced) {
+    private static @Nullable String tenancyFault(ApiRequest request, boolean namespaced) {
         QueryString query = request.query();
         String namespace = request.header("X-Consul-Namespace");
         if (namespaced && query.has("ns") && !query.first("ns").equals("default")) {
@@ -213,9 +214,9 @@ final class RequestRouter {
         return null;
     }
 
-    private static Routing redirect(Head head, String path) {
+    private static RouteMatch redirect(Head head, String path) {
         String query = head.query == null || head.query.isEmpty() ? "" : "?" + head.query;
         String location = PercentEncoding.path(path) + query;
-        return new Refused(Answer.empty(301).with("Location", location));
+        return new Refused(ApiResponse.empty(301).with("Location", location));
     }
 }

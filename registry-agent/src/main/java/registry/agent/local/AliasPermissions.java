@@ -1,6 +1,6 @@
 package registry.agent.local;
 
-import registry.server.acl.policy.Right;
+import registry.server.acl.policy.Permission;
 
 /** Decides whether an alias check may copy the output of another check of this agent. */
 public interface AliasPermissions {
@@ -8,5 +8,5 @@ public interface AliasPermissions {
      * Returns whether a token has a permission, without blocking. If the token has not been
      * resolved yet, returns false and runs {@code onResolved} on another thread once it has been.
      */
-    boolean allows(String secret, Right right, Runnable onResolved);
+    boolean allows(String secret, Permission right, Runnable onResolved);
 }

@@ -22,11 +22,11 @@ import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.json.Json;
-import registry.common.limit.LogLimit;
-import registry.rpc.Answer;
-import registry.rpc.CurrentToken;
+import registry.common.limit.LogRateLimiter;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.rpc.TokenContext;
 
 /**
  * Keeps this node's entries in the catalogue equal to the local state. What {@link LocalTables}
@@ -73,16 +73,16 @@ final class CatalogSync implements AutoCloseable {
     private final ServerClient serverClient;
     private final RandomGenerator random;
     private final Thread thread = Thread.ofVirtual().name("anti-entropy").unstarted(this::loop);
-    private final LogLimit warnings = new LogLimit(Duration.ofSeconds(10));
+    private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofSeconds(10));
 
     /** Held for a group while it is sent. */
-    private final GroupLocks sending = new GroupLocks();
+    private final StripedLocks sending = new StripedLocks();
 
     /**
      * What the servers took last, by group. Before the first comparison only groups that the API
      * has changed have an entry.
      */
-    private final Map<String, Registered> acknowledged = new ConcurrentHashMap<>();
+    private final Map<String, SyncEntry> acknowledged = new ConcurrentHashMap<>();
 
     /** Why the servers do not take a group. */
     private final Map<String, String> refused = new ConcurrentHashMap<>();
@@ -144,9 +144,9 @@ final class CatalogSync implements AutoCloseable {
      * Something was registered or removed here. It is sent when its group is sent next, whatever
      * the servers had: somebody may just have changed it there.
      */
-    void forget(Map<String, Registered> touched) {
+    void forget(Map<String, SyncEntry> touched) {
         touched.forEach(
-                (group, changed) -> acknowledged.merge(group, changed.unknown(), Registered::with));
+                (group, changed) -> acknowledged.merge(group, changed.unknown(), SyncEntry::with));
     }
 
     /**
@@ -156,7 +156,7 @@ final class CatalogSync implements AutoCloseable {
     void sendNow(String group) {
         try {
             // Not with the token of the request that made the change.
-            CurrentToken.as(
+            TokenContext.as(
                     "",
                     () -> {
                         send(group);
@@ -238,7 +238,7 @@ final class CatalogSync implements AutoCloseable {
             nextComparison = System.nanoTime() + REFUSED.toNanos();
             localTables
                     .groups()
-                    .forEach(group -> acknowledged.putIfAbsent(group, Registered.NOTHING));
+                    .forEach(group -> acknowledged.putIfAbsent(group, SyncEntry.NOTHING));
             return List.copyOf(acknowledged.keySet());
         }
     }
@@ -247,9 +247,9 @@ final class CatalogSync implements AutoCloseable {
     private Collection<String> compare() throws InterruptedException {
         watches.forEach(Thread::interrupt);
         watches.clear();
-        Map<String, Registered> before = Map.copyOf(acknowledged);
-        Answer services = read("GET /v1/catalog/node-services/", 0);
-        Answer checks = read("GET /v1/health/node/", 0);
+        Map<String, SyncEntry> before = Map.copyOf(acknowledged);
+        ApiResponse services = read("GET /v1/catalog/node-services/", 0);
+        ApiResponse checks = read("GET /v1/health/node/", 0);
         var view = Json.read(services.body(), NodeView.class);
         acknowledgedNode = view.node() == null ? null : view.node().withIndexes(0, 0);
         HealthCheck[] catalogChecks = Json.read(checks.body(), HealthCheck[].class);
@@ -257,8 +257,8 @@ final class CatalogSync implements AutoCloseable {
             beforeFirstSync.accept(List.of(catalogChecks));
             beforeFirstSync = null;
         }
-        Map<String, Registered> theirs =
-                Registered.byGroup(
+        Map<String, SyncEntry> theirs =
+                SyncEntry.byGroup(
                         view.services() == null ? List.of() : view.services(), catalogChecks);
         if (!localTables.has(LocalTables.SERVICE_CONSUL)) {
             // The leader registers it for each server.
@@ -281,7 +281,7 @@ final class CatalogSync implements AutoCloseable {
         return groups;
     }
 
-    private Answer read(String method, long index) throws InterruptedException {
+    private ApiResponse read(String method, long index) throws InterruptedException {
         return serverClient.read(
                 ServerRequest.now(method, localTables.node().node(), Map.of())
                         .waiting(index, INTERVAL.plus(SPREAD)));
@@ -291,7 +291,7 @@ final class CatalogSync implements AutoCloseable {
      * Takes the catalogue's answer for acknowledged, unless the group was sent since the comparison
      * began: then the answer may be older.
      */
-    private void learn(String group, @Nullable Registered before, @Nullable Registered theirs) {
+    private void learn(String group, @Nullable SyncEntry before, @Nullable SyncEntry theirs) {
         synchronized (localTables) {
             if (acknowledged.get(group) != before) {
                 return;
@@ -302,7 +302,7 @@ final class CatalogSync implements AutoCloseable {
             if (theirs == null && !localTables.has(group)) {
                 acknowledged.remove(group);
             } else {
-                acknowledged.put(group, theirs == null ? Registered.NOTHING : theirs);
+                acknowledged.put(group, theirs == null ? SyncEntry.NOTHING : theirs);
             }
         }
     }
@@ -363,8 +363,8 @@ final class CatalogSync implements AutoCloseable {
         }
     }
 
-    private boolean isBehind(String group, Registered wanted) {
-        Registered has = acknowledged.get(group);
+    private boolean isBehind(String group, SyncEntry wanted) {
+        SyncEntry has = acknowledged.get(group);
         return has != null && (!has.equals(wanted) || isNodeBehind(group));
     }
 
@@ -380,11 +380,11 @@ final class CatalogSync implements AutoCloseable {
     private void send(String group) {
         try {
             synchronized (sending.of(group)) {
-                Registered wanted = localTables.wanted(group);
+                SyncEntry wanted = localTables.wanted(group);
                 for (int round = 0;
                         round < MAX_ROUNDS && !closed && isBehind(group, wanted);
                         round++) {
-                    Registered has = acknowledged.getOrDefault(group, Registered.NOTHING);
+                    SyncEntry has = acknowledged.getOrDefault(group, SyncEntry.NOTHING);
                     deregister(has, wanted);
                     register(group, has, wanted);
                     acknowledged.put(group, wanted);
@@ -423,7 +423,7 @@ final class CatalogSync implements AutoCloseable {
         }
     }
 
-    private void deregister(Registered has, Registered wanted) {
+    private void deregister(SyncEntry has, SyncEntry wanted) {
         if (has.service() != null && wanted.service() == null) {
             deregister(has.service().id(), "");
             return;
@@ -444,7 +444,7 @@ final class CatalogSync implements AutoCloseable {
         log.info("deregistered: service=\"{}\" check=\"{}\"", service, check);
     }
 
-    private void register(String group, Registered has, Registered wanted) {
+    private void register(String group, SyncEntry has, SyncEntry wanted) {
         NodeService service = wanted.serviceNotIn(has);
         List<HealthCheck> checks = wanted.checksNotIn(has);
         if (service == null && checks.isEmpty() && !isNodeBehind(group)) {
@@ -462,17 +462,17 @@ final class CatalogSync implements AutoCloseable {
             } while (sent < checks.size());
             log.debug("registered: service=\"{}\" checks={}", group, checks.size());
         } catch (ApiException e) {
-            Registered unknown = wanted.unknown();
+            SyncEntry unknown = wanted.unknown();
             acknowledged.put(
                     group,
-                    service == null ? new Registered(has.service(), unknown.checks()) : unknown);
+                    service == null ? new SyncEntry(has.service(), unknown.checks()) : unknown);
             if (e.kind() != ApiException.Kind.REFUSED
                     || service != null
                     || wanted.service() == null) {
                 throw e;
             }
             // Somebody may have removed the service, which its checks need.
-            register(group, Registered.NOTHING, wanted);
+            register(group, SyncEntry.NOTHING, wanted);
         }
     }
 
@@ -500,7 +500,7 @@ final class CatalogSync implements AutoCloseable {
         List<HealthCheck> withoutTags =
                 checks.stream().map(check -> check.with(c -> c.serviceTags = List.of())).toList();
         var registration = CatalogRegistration.on(node, service, withoutTags, !withNode);
-        CurrentToken.as(
+        TokenContext.as(
                 secret, () -> serverClient.write(ServerRequest.CATALOG_REGISTER, registration));
         if (withNode) {
             acknowledgedNode = node;

@@ -15,7 +15,7 @@ import registry.agent.check.Timers;
 import registry.agent.check.TtlCheck;
 import registry.agent.config.AgentConfig.Checks;
 import registry.agent.config.AgentConfig.Definitions;
-import registry.agent.config.DefinitionRules;
+import registry.agent.config.DefinitionValidator;
 import registry.agent.config.ServiceDefinition;
 import registry.agent.local.LocalState.Source;
 import registry.api.ApiException;
@@ -56,7 +56,7 @@ record DefinitionLoader(
         for (CheckDefinition check : stored.checks()) {
             LocalCheck present = localTables.checkEntry(check.id());
             boolean fromFile = present != null && present.isOf(check.serviceId());
-            LocalTables.Swap swap =
+            LocalTables.ChangeSet swap =
                     fromFile ? null : localTables.putCheck(check, Source.API, false);
             if (swap == null || present != null) {
                 changes.deleteCheck(check.id());
@@ -175,7 +175,7 @@ record DefinitionLoader(
     }
 
     void admit(ServiceDefinition service, List<CheckDefinition> checks, Source source) {
-        DefinitionRules.taggedAddressFault(service.taggedAddresses())
+        DefinitionValidator.taggedAddressFault(service.taggedAddresses())
                 .ifPresent(fault -> {
                     throw ApiException.refused(fault);
                 });

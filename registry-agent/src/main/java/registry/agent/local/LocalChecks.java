@@ -18,8 +18,8 @@ import registry.agent.check.TtlCheck;
 import registry.agent.config.AgentConfig.Checks;
 import registry.agent.token.AgentTokenClient;
 import registry.api.HealthCheck;
-import registry.server.acl.policy.Right;
 import registry.rpc.ServerClient;
+import registry.server.acl.policy.Permission;
 
 /**
  * Applies changes of definitions, runs this node's checks, and passes their results to the tables,
@@ -89,10 +89,11 @@ final class LocalChecks implements AutoCloseable {
      * @return the argument for {@link LocalStore#sync}, or null if nothing was changed
      */
     @Nullable CompletionStage<Long> change(
-            Supplier<LocalTables.@Nullable Swap> change, Consumer<LocalStore.Changes> serviceRows) {
+            Supplier<LocalTables.@Nullable ChangeSet> change,
+            Consumer<LocalStore.Changes> serviceRows) {
         LocalStore.Changes changes = store.changes();
         serviceRows.accept(changes);
-        LocalTables.Swap swap;
+        LocalTables.ChangeSet swap;
         CompletionStage<Long> submitted;
         synchronized (localTables) {
             swap = change.get();
@@ -113,7 +114,7 @@ final class LocalChecks implements AutoCloseable {
         return submitted;
     }
 
-    private static void addCheckRows(LocalTables.Swap swap, LocalStore.Changes changes) {
+    private static void addCheckRows(LocalTables.ChangeSet swap, LocalStore.Changes changes) {
         for (LocalCheck check : swap.removed()) {
             if (swap.created().stream()
                     .noneMatch(other -> other.id().equalsIgnoreCase(check.id()))) {
@@ -307,7 +308,7 @@ final class LocalChecks implements AutoCloseable {
     }
 
     private CheckResult evaluateAlias(LocalCheck alias) {
-        Predicate<Right> hasPermission =
+        Predicate<Permission> hasPermission =
                 right ->
                         alias.source == LocalState.Source.FILE
                                 || aliasPermissions.allows(

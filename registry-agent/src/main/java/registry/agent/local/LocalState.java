@@ -22,13 +22,13 @@ import registry.agent.check.CheckScheduler;
 import registry.agent.check.Timers;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.AgentConfig.Definitions;
-import registry.agent.config.DefinitionRules;
+import registry.agent.config.DefinitionValidator;
 import registry.agent.config.ServiceDefinition;
 import registry.api.AgentService;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.Node;
-import registry.common.os.HeapUse;
+import registry.common.os.HeapMonitor;
 import registry.rpc.ServerClient;
 
 /**
@@ -275,11 +275,11 @@ public final class LocalState implements AutoCloseable {
 
     /** Rejects a registration while seven eighths of the heap are in use. */
     private static void requireHeap() {
-        HeapUse heap = HeapUse.ofProcess();
+        HeapMonitor heap = HeapMonitor.ofProcess();
         if (heap.checkExceeds(heap.max() / 8 * 7)) {
             throw ApiException.refused(
                     "the agent's heap is too full for more services or checks: deregister some, or set %s",
-                    HeapUse.setting(2 * heap.max()));
+                    HeapMonitor.setting(2 * heap.max()));
         }
     }
 
@@ -294,8 +294,8 @@ public final class LocalState implements AutoCloseable {
                         .count();
         if (service != null
                 && added > 0
-                && service.checkIds.size() + added > DefinitionRules.MAX_CHECKS) {
-            throw ApiException.badRequest(DefinitionRules.TOO_MANY_CHECKS);
+                && service.checkIds.size() + added > DefinitionValidator.MAX_CHECKS) {
+            throw ApiException.badRequest(DefinitionValidator.TOO_MANY_CHECKS);
         }
     }
 
@@ -335,7 +335,7 @@ public final class LocalState implements AutoCloseable {
      */
     private boolean change(
             String serviceId,
-            Supplier<LocalTables.@Nullable Swap> change,
+            Supplier<LocalTables.@Nullable ChangeSet> change,
             Consumer<LocalStore.Changes> more) {
         CompletionStage<Long> submitted = localChecks.change(change, more);
         if (submitted == null) {

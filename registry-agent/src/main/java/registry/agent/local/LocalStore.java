@@ -24,9 +24,9 @@ import registry.agent.config.ServiceDefinition;
 import registry.agent.watch.WatchStore;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 import registry.server.storage.NodeStore;
-import registry.server.storage.RowCopies;
+import registry.server.storage.RowBackups;
 
 /**
  * The agent's rows in the node's database. The node ID and API registrations are synced before they
@@ -127,11 +127,11 @@ public final class LocalStore implements WatchStore {
      * durable when this method returns.
      */
     public void markResultsLost() {
-        store.put(NodeStore.LOCAL, utf8(RESULTS_LOST), Bytes.NONE, true);
+        store.put(NodeStore.LOCAL, utf8(RESULTS_LOST), ByteArrays.NONE, true);
     }
 
     /** The node id in copies of rows, when the database can't be read; empty when there is none. */
-    public static String nodeId(List<RowCopies.Row> copies) {
+    public static String nodeId(List<RowBackups.Row> copies) {
         return copies.stream()
                 .filter(row -> row.family().equals(NodeStore.LOCAL))
                 .filter(row -> Arrays.equals(row.key(), NODE_ID))
@@ -145,7 +145,7 @@ public final class LocalStore implements WatchStore {
         List<ServiceDefinition> services = new ArrayList<>();
         List<CheckDefinition> checks = new ArrayList<>();
         Map<String, Result> results = new HashMap<>();
-        List<RowCopies.Row> copied = new ArrayList<>();
+        List<RowBackups.Row> copied = new ArrayList<>();
         store.scan(
                 NodeStore.LOCAL,
                 new byte[0],
@@ -157,7 +157,7 @@ public final class LocalStore implements WatchStore {
                         default -> {}
                     }
                     if (isCopied(key)) {
-                        copied.add(new RowCopies.Row(NodeStore.LOCAL, key, value));
+                        copied.add(new RowBackups.Row(NodeStore.LOCAL, key, value));
                     }
                 });
         store.copies().keepOnly(NodeStore.LOCAL, copied);

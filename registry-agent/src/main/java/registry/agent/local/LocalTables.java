@@ -23,8 +23,8 @@ import registry.api.AgentService;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
+import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Right;
 
 /**
  * The tables of this node's services and checks. Every method holds the one lock, for memory only,
@@ -58,18 +58,18 @@ final class LocalTables {
     }
 
     /** What a change took out of the tables and put into them, and what came again unchanged. */
-    record Swap(
+    record ChangeSet(
             @Nullable LocalService service,
             List<LocalCheck> removed,
             List<LocalCheck> created,
             List<LocalCheck> again) {
-        Swap(@Nullable LocalService service) {
+        ChangeSet(@Nullable LocalService service) {
             this(service, new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
         }
 
         /** All that was touched, by group. */
-        Map<String, Registered> touched() {
-            return Registered.byGroup(
+        Map<String, SyncEntry> touched() {
+            return SyncEntry.byGroup(
                     service == null ? List.of() : List.of(ServiceMapper.nodeService(service.view)),
                     Stream.of(removed, created, again)
                             .flatMap(List::stream)
@@ -159,7 +159,7 @@ final class LocalTables {
     }
 
     /** Evaluates an alias of this node against all checks except itself. */
-    synchronized CheckResult judge(LocalCheck alias, Predicate<Right> hasPermission) {
+    synchronized CheckResult judge(LocalCheck alias, Predicate<Permission> hasPermission) {
         String service = alias.definition.aliasService();
         List<HealthCheck> others =
                 checksOf(service).stream()
@@ -173,8 +173,8 @@ final class LocalTables {
                 check ->
                         hasPermission.test(
                                 check.serviceId().isEmpty()
-                                        ? Right.read(Resource.NODE, check.node())
-                                        : Right.read(Resource.SERVICE, check.serviceName())));
+                                        ? Permission.read(Resource.NODE, check.node())
+                                        : Permission.read(Resource.SERVICE, check.serviceName())));
     }
 
     /**
@@ -224,7 +224,7 @@ final class LocalTables {
      * @param keep leaves unchanged checks alone, and removes listed ones that the definition no
      *     longer has
      */
-    synchronized Swap putService(
+    synchronized ChangeSet putService(
             ServiceDefinition definition,
             List<CheckDefinition> definitions,
             LocalState.Source source,
@@ -235,7 +235,7 @@ final class LocalTables {
         var entry = new LocalService(definition, source, node.datacenter());
         services.put(definition.id(), entry);
 
-        var swap = new Swap(entry);
+        var swap = new ChangeSet(entry);
         Set<String> wanted = new HashSet<>();
         listed.forEach(check -> wanted.add(group(check.id())));
         if (old != null) {
@@ -259,7 +259,7 @@ final class LocalTables {
     }
 
     /** Adds or replaces a check on its own; null when its service is not there. */
-    synchronized @Nullable Swap putCheck(
+    synchronized @Nullable ChangeSet putCheck(
             CheckDefinition definition, LocalState.Source source, boolean keep) {
         LocalService service = null;
         if (!definition.serviceId().isEmpty()) {
@@ -268,7 +268,7 @@ final class LocalTables {
                 return null;
             }
         }
-        var swap = new Swap(null);
+        var swap = new ChangeSet(null);
         putCheck(service, distinct(definition), source, false, keep, swap);
         return swap;
     }
@@ -279,7 +279,7 @@ final class LocalTables {
             LocalState.Source source,
             boolean listed,
             boolean keep,
-            Swap swap) {
+            ChangeSet swap) {
         LocalCheck old = checks.get(definition.id());
         if (old != null
                 && old.definition.equals(definition)
@@ -309,22 +309,22 @@ final class LocalTables {
         swap.created().add(entry);
     }
 
-    synchronized @Nullable Swap removeService(String id) {
+    synchronized @Nullable ChangeSet removeService(String id) {
         LocalService entry = services.remove(id);
         if (entry == null) {
             return null;
         }
-        Swap swap = new Swap(entry);
+        ChangeSet swap = new ChangeSet(entry);
         List.copyOf(entry.checkIds).forEach(check -> swap.removed().add(remove(entry(check))));
         return swap;
     }
 
-    synchronized @Nullable Swap removeCheck(String id) {
+    synchronized @Nullable ChangeSet removeCheck(String id) {
         LocalCheck entry = checks.get(id);
         if (entry == null) {
             return null;
         }
-        Swap swap = new Swap(null);
+        ChangeSet swap = new ChangeSet(null);
         swap.removed().add(remove(entry));
         return swap;
     }
@@ -379,11 +379,11 @@ final class LocalTables {
     }
 
     /** What the catalogue has to have of a group. */
-    synchronized Registered wanted(String group) {
+    synchronized SyncEntry wanted(String group) {
         LocalService service = services.get(group);
         Set<String> ids =
                 service != null ? service.checkIds : group.equals(NODE) ? nodeChecks : Set.of();
-        return Registered.of(
+        return SyncEntry.of(
                 service == null ? null : ServiceMapper.nodeService(service.view),
                 ids.stream().map(id -> entry(id).registered()).toList());
     }
@@ -394,7 +394,7 @@ final class LocalTables {
      *
      * @param acknowledged what it had before; null when nobody has asked since the start
      */
-    synchronized void adopt(String group, @Nullable Registered acknowledged, Registered theirs) {
+    synchronized void adopt(String group, @Nullable SyncEntry acknowledged, SyncEntry theirs) {
         for (HealthCheck known : theirs.checks().values()) {
             LocalCheck check = checks.get(known.checkId());
             if (check != null && check.view.status().equals(known.status())) {

@@ -14,7 +14,7 @@ import registry.api.NodeService;
 import registry.api.ServiceAddress;
 import registry.api.json.GoDuration;
 import registry.api.json.Json;
-import registry.common.net.IpText;
+import registry.common.net.IpAddresses;
 
 /** Converts definitions to the forms of the agent's API and of the catalogue. */
 final class ServiceMapper {
@@ -46,8 +46,8 @@ final class ServiceMapper {
      */
     private static SortedMap<String, ServiceAddress> taggedAddresses(ServiceDefinition service) {
         SortedMap<String, ServiceAddress> all = new TreeMap<>(service.taggedAddresses());
-        if (IpText.isIp(service.address())) {
-            String family = IpText.isV4(service.address()) ? "_ipv4" : "_ipv6";
+        if (IpAddresses.isIp(service.address())) {
+            String family = IpAddresses.isV4(service.address()) ? "_ipv4" : "_ipv6";
             var own = new ServiceAddress(service.address(), service.port());
             all.putIfAbsent("lan" + family, own);
             all.putIfAbsent("wan" + family, own);

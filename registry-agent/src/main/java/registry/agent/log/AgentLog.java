@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig.Log;
 import registry.agent.metrics.Metrics;
 import registry.api.json.Json;
-import registry.common.os.NonBlockingOutput;
+import registry.common.os.AsyncLogStream;
 
 /**
  * Consul's log lines on standard output: {@code 2026-11-22T11:59:59.556Z [INFO] agent.http:
@@ -90,7 +90,7 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
             var file = new RotatingFile(config.file(), Clock.systemUTC());
             context.putObject(FILE, file);
             var appender = new OutputStreamAppender<ILoggingEvent>();
-            appender.setOutputStream(new NonBlockingOutput(file, AgentLog::dropped));
+            appender.setOutputStream(new AsyncLogStream(file, AgentLog::dropped));
             attach(context, appender, config.json());
         }
         setLevel(config.level());

@@ -247,7 +247,7 @@ public final class Metrics {
 
     public String prometheus() {
         long oldest = clock.millis() - telemetry.prometheusRetention().toMillis();
-        var text = new PrometheusText();
+        var text = new PrometheusFormatter();
         gauges().forEach(gauge -> text.gauge(gauge.name(), gauge.labels(), gauge.value()));
         counters.forEach(
                 (name, series) -> text.counter(name.text(), name.labelMap(), series.totalSum()));

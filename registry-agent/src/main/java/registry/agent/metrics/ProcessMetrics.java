@@ -11,7 +11,7 @@ import java.util.SortedMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import registry.common.os.HeapUse;
+import registry.common.os.HeapMonitor;
 
 /**
  * Metrics of the process: with Consul's names where the JVM has the same value, else below {@code
@@ -36,7 +36,7 @@ public final class ProcessMetrics implements Metrics.Gauges {
         sink.put("runtime.total_gc_pause_ns", pauseMillis * 1e6);
         sink.put("runtime.total_gc_runs", runs);
         sink.put("jvm.heap_max_bytes", heap.getMax());
-        sink.put("jvm.heap_used_percent", HeapUse.ofProcess().percent());
+        sink.put("jvm.heap_used_percent", HeapMonitor.ofProcess().percent());
     }
 
     /**
@@ -44,7 +44,7 @@ public final class ProcessMetrics implements Metrics.Gauges {
      * the name that Go has; dashboards and alerts for Consul use them. There are none where the
      * system has no {@code /proc}. Source: prometheus.io/docs/instrumenting/writing_clientlibs
      */
-    static void writeTo(PrometheusText text) {
+    static void writeTo(PrometheusFormatter text) {
         int threads = ManagementFactory.getThreadMXBean().getThreadCount();
         text.gauge("go_goroutines", NO_LABELS, threads);
         ProcessHandle.Info process = ProcessHandle.current().info();
@@ -68,7 +68,8 @@ public final class ProcessMetrics implements Metrics.Gauges {
         }
     }
 
-    private static void gauge(PrometheusText text, String name, String file, String line, int unit)
+    private static void gauge(
+            PrometheusFormatter text, String name, String file, String line, int unit)
             throws IOException {
         String content = Files.readString(Path.of("/proc/self", file));
         Matcher value = Pattern.compile("(?m)^" + line + "\\s+(\\d+)").matcher(content);

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Map;
 import registry.api.ApiException;
-import registry.api.Judgement;
+import registry.api.HealthSummary;
 import registry.api.json.Json;
 import registry.rpc.Consistency;
 import registry.rpc.ServerClient;
@@ -44,13 +44,13 @@ public record StateGauges(ServerClient server, String datacenter) implements Met
 
     /** How many services are in which state, and whether all is well. */
     private void readHealth(Sink sink) throws InterruptedException {
-        Judgement judgement = Json.read(server.read(SUMMARY).body(), Judgement.class);
-        sink.put("health.healthy", judgement.state() == Judgement.State.HEALTHY ? 1 : 0);
+        HealthSummary judgement = Json.read(server.read(SUMMARY).body(), HealthSummary.class);
+        sink.put("health.healthy", judgement.state() == HealthSummary.State.HEALTHY ? 1 : 0);
         for (var state : List.of("down", "flapping", "degraded", "maintenance")) {
             sink.put(
                     "health.services",
                     judgement.problems().stream()
-                            .filter(each -> each.kind() == Judgement.Subject.SERVICE)
+                            .filter(each -> each.kind() == HealthSummary.Subject.SERVICE)
                             .filter(each -> each.state().jsonValue().equals(state))
                             .count(),
                     "state",

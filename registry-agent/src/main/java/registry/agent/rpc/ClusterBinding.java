@@ -21,12 +21,12 @@ import org.slf4j.LoggerFactory;
 import registry.agent.rpc.ClusterSelector.Selection;
 import registry.api.json.Json;
 import registry.common.os.DurableFiles;
-import registry.server.autopilot.ServerIdentity;
-import registry.server.autopilot.ServerMonitor;
 import registry.rpc.encryption.Keyring;
-import registry.server.leader.Members;
 import registry.rpc.transport.Transport;
 import registry.rpc.transport.TransportTls;
+import registry.server.autopilot.ServerIdentity;
+import registry.server.autopilot.ServerMonitor;
+import registry.server.leader.MembershipView;
 
 /**
  * Binds a client agent to one cluster. The transport uses the cluster's ID in every handshake, so
@@ -43,7 +43,7 @@ public final class ClusterBinding implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ClusterBinding.class);
 
     private final @Nullable Path file;
-    private final Members members;
+    private final MembershipView members;
     private final ClusterSelector selector;
     private final Transport transport;
     private final ServerMonitor monitor;
@@ -83,7 +83,7 @@ public final class ClusterBinding implements AutoCloseable {
      */
     public ClusterBinding(
             @Nullable Path file,
-            Members members,
+            MembershipView members,
             String datacenter,
             String nodeId,
             @Nullable TransportTls tls,
@@ -130,10 +130,10 @@ public final class ClusterBinding implements AutoCloseable {
      * and the known voters, which forged gossip cannot hide. An agent that is not in a gossip pool
      * does not use the voters, because no member would notice its failure.
      */
-    Map<String, Members.State> serverAddresses() {
-        Map<String, Members.State> addresses = ServerMonitor.proposedAddresses(members);
+    Map<String, MembershipView.State> serverAddresses() {
+        Map<String, MembershipView.State> addresses = ServerMonitor.proposedAddresses(members);
         if (members.all().size() > 1) {
-            voters.forEach(address -> addresses.putIfAbsent(address, Members.State.FAILED));
+            voters.forEach(address -> addresses.putIfAbsent(address, MembershipView.State.FAILED));
         }
         return addresses;
     }
@@ -217,7 +217,7 @@ public final class ClusterBinding implements AutoCloseable {
 
     /** Returns whether there is nothing to decide until gossip changes. */
     private boolean update() {
-        List<Members.Peer> all = members.all();
+        List<MembershipView.Peer> all = members.all();
         selector.update(all, members.joinTargets(), monitor.responses(), System.nanoTime());
         String before = clusterId();
         selection = selector.selection();

@@ -16,7 +16,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.server.autopilot.ServerIdentity;
 import registry.server.autopilot.ServerMonitor.Response;
-import registry.server.leader.Members;
+import registry.server.leader.MembershipView;
 import registry.server.raft.Predecessor;
 
 /**
@@ -78,14 +78,14 @@ final class ClusterSelector {
     }
 
     /** Returns whether gossip shows live servers of this agent's cluster, and of no other. */
-    boolean isSettled(List<Members.Peer> members) {
+    boolean isSettled(List<MembershipView.Peer> members) {
         return gossipedClusters(members).equals(Set.of(clusterId));
     }
 
-    private static Set<String> gossipedClusters(List<Members.Peer> members) {
+    private static Set<String> gossipedClusters(List<MembershipView.Peer> members) {
         return members.stream()
-                .filter(member -> member.server() && member.state() == Members.State.ALIVE)
-                .map(Members.Peer::clusterId)
+                .filter(member -> member.server() && member.state() == MembershipView.State.ALIVE)
+                .map(MembershipView.Peer::clusterId)
                 .filter(id -> !id.isEmpty())
                 .collect(Collectors.toSet());
     }
@@ -98,7 +98,7 @@ final class ClusterSelector {
      *     #isSettled}
      */
     void update(
-            List<Members.Peer> members,
+            List<MembershipView.Peer> members,
             Set<String> joinTargets,
             List<Response> responses,
             long now) {
@@ -200,11 +200,13 @@ final class ClusterSelector {
      * server that responds.
      */
     private static Optional<String> firstCluster(
-            List<Members.Peer> members, Set<String> joinTargets, List<ServerIdentity> responding) {
+            List<MembershipView.Peer> members,
+            Set<String> joinTargets,
+            List<ServerIdentity> responding) {
         Map<String, String> clusterOfNode = new HashMap<>();
         Map<String, String> clusterOfServer = new HashMap<>();
-        for (Members.Peer member : members) {
-            if (member.state() == Members.State.ALIVE && !member.clusterId().isEmpty()) {
+        for (MembershipView.Peer member : members) {
+            if (member.state() == MembershipView.State.ALIVE && !member.clusterId().isEmpty()) {
                 (member.server() ? clusterOfServer : clusterOfNode)
                         .put(member.id(), member.clusterId());
             }

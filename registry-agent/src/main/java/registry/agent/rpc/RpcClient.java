@@ -18,18 +18,18 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
-import registry.common.net.IpText;
-import registry.server.autopilot.ServerMonitor;
-import registry.server.leader.Members;
+import registry.common.net.IpAddresses;
 import registry.rpc.Freshness;
 import registry.rpc.RemoteServer;
-import registry.rpc.Router;
-import registry.server.rpc.RpcService;
+import registry.rpc.RetryingServerClient;
 import registry.rpc.RpcTarget;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
 import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
+import registry.server.autopilot.ServerMonitor;
+import registry.server.leader.MembershipView;
+import registry.server.rpc.RpcServer;
 
 /**
  * The servers as a client agent uses them. Gossip has their addresses, and a connection to each
@@ -40,7 +40,7 @@ import registry.rpc.transport.Transport;
  * leader first, which saves a hop. A server that does not answer is avoided, and its reads are sent
  * to others.
  */
-public class RpcClient extends Router {
+public class RpcClient extends RetryingServerClient {
     private static final Logger log = LoggerFactory.getLogger(RpcClient.class);
     static final long PROBE_MILLIS = 500;
 
@@ -58,7 +58,7 @@ public class RpcClient extends Router {
     /** A server that finds no leader for this long may be cut off; another may have one. */
     private static final int PATIENCE_MILLIS = 2_000;
 
-    private final Supplier<Map<String, Members.State>> members;
+    private final Supplier<Map<String, MembershipView.State>> members;
     private final BooleanSupplier joining;
     private final IntSupplier agents;
     private final Transport transport;
@@ -79,7 +79,7 @@ public class RpcClient extends Router {
     static final class Candidate {
         final String address;
         private final RemoteServer remote;
-        private Members.@Nullable State state;
+        private MembershipView.@Nullable State state;
         private volatile boolean silent;
 
         /** Since when it is asked less and less often, and after which pause next. */
@@ -118,18 +118,21 @@ public class RpcClient extends Router {
      *
      * @param transport dials the servers; its owner closes it
      */
-    public RpcClient(Members members, Transport transport, String nodeId) {
+    public RpcClient(MembershipView members, Transport transport, String nodeId) {
         this(members, transport, nodeId, null);
     }
 
     /** Creates a client that uses the servers of the cluster that the binding selects. */
-    public RpcClient(Members members, ClusterBinding binding, String nodeId) {
+    public RpcClient(MembershipView members, ClusterBinding binding, String nodeId) {
         this(members, binding.transport(), nodeId, binding);
         binding.onChange(() -> known.values().forEach(server -> server.remote.dialNow()));
     }
 
     private RpcClient(
-            Members members, Transport transport, String nodeId, @Nullable ClusterBinding binding) {
+            MembershipView members,
+            Transport transport,
+            String nodeId,
+            @Nullable ClusterBinding binding) {
         this(
                 binding == null
                         ? () -> ServerMonitor.proposedAddresses(members)
@@ -137,7 +140,7 @@ public class RpcClient extends Router {
                 members::isJoining,
                 () -> members.all().size(),
                 transport,
-                moved -> RpcService.clientProtocol(nodeId, moved),
+                moved -> RpcServer.clientProtocol(nodeId, moved),
                 "");
         this.binding = binding;
         members.onChange(this::follow);
@@ -154,7 +157,7 @@ public class RpcClient extends Router {
      * @param to the ID that the servers must have in the handshake; empty for any
      */
     RpcClient(
-            Supplier<Map<String, Members.State>> members,
+            Supplier<Map<String, MembershipView.State>> members,
             BooleanSupplier joining,
             IntSupplier agents,
             Transport transport,
@@ -202,7 +205,7 @@ public class RpcClient extends Router {
 
     /** Removes servers that have left or moved. One that has only failed may return at any time. */
     final synchronized void follow() {
-        Map<String, Members.State> servers = members.get();
+        Map<String, MembershipView.State> servers = members.get();
         known.values()
                 .removeIf(server -> {
                     boolean gone = !servers.containsKey(server.address);
@@ -214,7 +217,7 @@ public class RpcClient extends Router {
         servers.forEach((address, state) -> {
             Candidate server = known.computeIfAbsent(address, this::dial);
             if (state != server.state) {
-                if (state == Members.State.ALIVE) {
+                if (state == MembershipView.State.ALIVE) {
                     server.remote.dialNow();
                 }
                 server.state = state;
@@ -224,7 +227,7 @@ public class RpcClient extends Router {
     }
 
     private Candidate dial(String address) {
-        InetSocketAddress at = IpText.socketAddress(address);
+        InetSocketAddress at = IpAddresses.socketAddress(address);
         PeerDialer peer =
                 transport.dial(to, protocol, () -> hasCluster() ? at : null, MAX_PAUSE_MILLIS);
         return new Candidate(new RemoteServer(address, peer, false));

@@ -2,7 +2,7 @@ package registry.agent.token;
 
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
@@ -15,12 +15,12 @@ import registry.rpc.ServerRequest;
 public record AgentTokenClient(ServerClient serverClient, Supplier<String> secret)
         implements ServerClient.Forwarding {
     @Override
-    public Answer read(ServerRequest request) throws InterruptedException {
+    public ApiResponse read(ServerRequest request) throws InterruptedException {
         return serverClient.read(withToken(request));
     }
 
     @Override
-    public @Nullable Answer readNow(ServerRequest request) {
+    public @Nullable ApiResponse readNow(ServerRequest request) {
         return serverClient.readNow(withToken(request));
     }
 

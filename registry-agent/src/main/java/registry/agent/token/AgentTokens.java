@@ -33,14 +33,14 @@ public final class AgentTokens {
     private final String nodeSecret;
 
     // Read for each request without a lock; the maps never change.
-    private volatile Map<TokenUse, String> set = Map.of();
-    private volatile Map<TokenUse, String> configured;
+    private volatile Map<AgentTokenType, String> set = Map.of();
+    private volatile Map<AgentTokenType, String> configured;
 
     /**
      * @param configured secrets; empty for none
      * @throws IOException when a file is there and can't be read, or can't be made
      */
-    public AgentTokens(Path dataDir, Map<TokenUse, String> configured) throws IOException {
+    public AgentTokens(Path dataDir, Map<AgentTokenType, String> configured) throws IOException {
         this.file = dataDir.resolve(FILE);
         this.mark = dataDir.resolve(MARK);
         this.configured = configured;
@@ -63,10 +63,10 @@ public final class AgentTokens {
 
     private void read() throws IOException {
         JsonNode kept = Json.mapper().readTree(Files.readAllBytes(file));
-        var known = new EnumMap<TokenUse, String>(TokenUse.class);
+        var known = new EnumMap<AgentTokenType, String>(AgentTokenType.class);
         for (Map.Entry<String, JsonNode> member : kept.properties()) {
             String secret = member.getValue().asText();
-            TokenUse.of(member.getKey())
+            AgentTokenType.of(member.getKey())
                     .filter(use -> !secret.isEmpty())
                     .ifPresent(use -> {
                         known.put(use, secret);
@@ -104,7 +104,7 @@ public final class AgentTokens {
     }
 
     /** The secret for a use, or what stands in for it; empty for none. */
-    public String secret(TokenUse use) {
+    public String secret(AgentTokenType use) {
         String own = set.get(use);
         if (own == null) {
             own = configured.getOrDefault(use, "");
@@ -114,7 +114,7 @@ public final class AgentTokens {
         }
         return switch (use) {
             case AGENT -> nodeSecret;
-            case DNS, CONFIG_FILE_SERVICE_REGISTRATION -> secret(TokenUse.DEFAULT);
+            case DNS, CONFIG_FILE_SERVICE_REGISTRATION -> secret(AgentTokenType.DEFAULT);
             default -> "";
         };
     }
@@ -125,8 +125,8 @@ public final class AgentTokens {
      * @param secret empty to use that of the configuration again
      * @throws IOException when it can't be kept; nothing has changed then
      */
-    public synchronized void set(TokenUse use, String secret) throws IOException {
-        var next = new EnumMap<TokenUse, String>(TokenUse.class);
+    public synchronized void set(AgentTokenType use, String secret) throws IOException {
+        var next = new EnumMap<AgentTokenType, String>(AgentTokenType.class);
         next.putAll(set);
         if (secret.isEmpty()) {
             next.remove(use);
@@ -137,14 +137,14 @@ public final class AgentTokens {
         set = Map.copyOf(next);
     }
 
-    private void write(Map<TokenUse, String> tokens) throws IOException {
+    private void write(Map<AgentTokenType, String> tokens) throws IOException {
         var named = new TreeMap<String, String>();
         tokens.forEach((use, secret) -> named.put(use.toString(), secret));
         DurableFiles.replace(file, Json.writePretty(named));
     }
 
     /** Takes over the tokens of a configuration that was loaded again. */
-    public void reload(Map<TokenUse, String> next) {
+    public void reload(Map<AgentTokenType, String> next) {
         configured = next;
     }
 }

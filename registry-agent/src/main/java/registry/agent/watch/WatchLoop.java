@@ -25,7 +25,7 @@ public final class WatchLoop {
     private final WatchPlan plan;
     private final RegistryClient agent;
     private final WatchHandler handler;
-    private final SeenResult seen;
+    private final WatchState seen;
     private final BiConsumer<IOException, Duration> trouble;
     private final Pause pause;
 
@@ -47,7 +47,7 @@ public final class WatchLoop {
             RegistryClient agent,
             WatchHandler handler,
             BiConsumer<IOException, Duration> trouble) {
-        var seen = new SeenResult(pastEvents ? "" : definition.type(), null, saved -> {});
+        var seen = new WatchState(pastEvents ? "" : definition.type(), null, saved -> {});
         this(definition, agent, handler, seen, trouble, Thread::sleep);
     }
 
@@ -55,7 +55,7 @@ public final class WatchLoop {
             WatchDefinition definition,
             RegistryClient agent,
             WatchHandler handler,
-            SeenResult seen,
+            WatchState seen,
             BiConsumer<IOException, Duration> trouble,
             Pause pause) {
         this.plan = WatchPlan.of(definition);

@@ -9,10 +9,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.UnaryOperator;
 import registry.agent.config.WatchDefinition;
+import registry.api.compat.WatchJsonDefaults;
+import registry.api.json.Json;
 import registry.common.client.RegistryClient.Answer;
 import registry.common.client.UrlQuery;
-import registry.api.compat.GoShape;
-import registry.api.json.Json;
 
 /**
  * What a watch asks, and the form in which its handler gets the answer. Source: Consul 1.9.8.
@@ -56,10 +56,10 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> shape) {
                 };
         UnaryOperator<JsonNode> shape =
                 switch (definition.type()) {
-                    case "key" -> body -> GoShape.pair(body.path(0));
-                    case "keyprefix" -> GoShape::pairs;
-                    case "service" -> GoShape::entries;
-                    case "checks" -> GoShape::checks;
+                    case "key" -> body -> WatchJsonDefaults.pair(body.path(0));
+                    case "keyprefix" -> WatchJsonDefaults::pairs;
+                    case "service" -> WatchJsonDefaults::entries;
+                    case "checks" -> WatchJsonDefaults::checks;
                     default -> body -> body;
                 };
         return new WatchPlan(definition.type(), path + query.encoded(), shape);

@@ -12,8 +12,8 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.WatchDefinition;
-import registry.common.client.RegistryClient;
 import registry.api.json.Json;
+import registry.common.client.RegistryClient;
 import registry.common.tls.ClientTls;
 
 /**
@@ -68,7 +68,7 @@ public final class WatchRunner implements AutoCloseable {
         }
         String key = key(definition);
         var seen =
-                new SeenResult(
+                new WatchState(
                         definition.type(), store.seen(key), saved -> store.saveSeen(key, saved));
         Thread thread =
                 Thread.ofVirtual()
@@ -77,7 +77,7 @@ public final class WatchRunner implements AutoCloseable {
         return new Running(definition, thread);
     }
 
-    private void run(WatchDefinition definition, SeenResult seen) {
+    private void run(WatchDefinition definition, WatchState seen) {
         JsonNode parameters = definition.parameters();
         String token = parameters.path("token").asText("");
         Map<String, String> headers = token.isEmpty() ? Map.of() : Map.of("X-Consul-Token", token);
@@ -120,13 +120,13 @@ public final class WatchRunner implements AutoCloseable {
     private static WatchHandler handler(WatchDefinition definition) throws IOException {
         JsonNode parameters = definition.parameters();
         if (parameters.path("handler_type").asText("").equals("http")) {
-            return new HttpHandler(parameters.path("http_handler_config"));
+            return new HttpWatchHandler(parameters.path("http_handler_config"));
         }
         List<String> command =
                 parameters.has("handler")
-                        ? ScriptHandler.inShell(parameters.path("handler").asText())
+                        ? ScriptWatchHandler.inShell(parameters.path("handler").asText())
                         : parameters.path("args").valueStream().map(JsonNode::asText).toList();
-        return new ScriptHandler(
+        return new ScriptWatchHandler(
                 command,
                 output ->
                         log.debug(

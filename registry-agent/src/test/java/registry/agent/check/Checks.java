@@ -60,7 +60,7 @@ public final class Checks {
         return check(id, check -> check.put("AliasNode", node).put("AliasService", service));
     }
 
-    static Check.Context context(Tls.Options tls, Duration timeout, int maxBytes) {
+    static Check.Context context(CheckTls.Options tls, Duration timeout, int maxBytes) {
         return new Check.Context(check("c", c -> {}), tls, timeout, maxBytes, new FakeServers());
     }
 

@@ -69,7 +69,7 @@ class DockerCheckTest {
         var context =
                 new Check.Context(
                         definition,
-                        new Tls.Options(ClientTls.DEFAULT, ""),
+                        new CheckTls.Options(ClientTls.DEFAULT, ""),
                         Duration.ofSeconds(20),
                         4096,
                         new FakeServers());

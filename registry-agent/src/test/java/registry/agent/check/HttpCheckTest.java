@@ -37,8 +37,8 @@ import registry.common.tls.ClientTls;
 
 class HttpCheckTest {
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
-    private static final Tls.Options VERIFY = new Tls.Options(ClientTls.DEFAULT, "");
-    private static final Tls.Options BLIND = new Tls.Options(ClientTls.ANY_PEER, "");
+    private static final CheckTls.Options VERIFY = new CheckTls.Options(ClientTls.DEFAULT, "");
+    private static final CheckTls.Options BLIND = new CheckTls.Options(ClientTls.ANY_PEER, "");
     private static final Check.Context CONTEXT =
             Checks.context(VERIFY, Duration.ofSeconds(5), 4096);
 
@@ -266,7 +266,7 @@ class HttpCheckTest {
             assertThat(
                             ask(
                                             "http://" + host + ":81/echo",
-                                            Proxies.of(Map.of("HTTP_PROXY", url)))
+                                            ProxyEnvironment.of(Map.of("HTTP_PROXY", url)))
                                     .body())
                     .startsWith("GET /echo " + host + ":81");
             assertThat(served.get()).isTrue();
@@ -536,9 +536,9 @@ class HttpCheckTest {
         }
     }
 
-    private static registry.agent.check.HttpExchange.Answer ask(String url, Proxies proxies)
-            throws Exception {
-        return new registry.agent.check.HttpExchange(
+    private static registry.agent.check.HttpCheckClient.Answer ask(
+            String url, ProxyEnvironment proxies) throws Exception {
+        return new registry.agent.check.HttpCheckClient(
                         GoUrl.parse(url),
                         "GET",
                         Map.of(),
@@ -563,7 +563,7 @@ class HttpCheckTest {
                                         + " "
                                         + exchange.getRequestHeaders()
                                                 .getFirst("Proxy-Authorization")));
-        var proxies = Proxies.of(Map.of("http_proxy", base.replace("//", "//u:p@")));
+        var proxies = ProxyEnvironment.of(Map.of("http_proxy", base.replace("//", "//u:p@")));
         assertThat(ask("http://far.example:81/proxied?a", proxies).body())
                 .isEqualTo("http://far.example:81/proxied?a far.example:81 Basic dTpw");
     }
@@ -589,7 +589,8 @@ class HttpCheckTest {
                     asked.completeExceptionally(e);
                 }
             });
-            var proxies = Proxies.of(Map.of("https_proxy", "127.0.0.1:" + proxy.getLocalPort()));
+            var proxies =
+                    ProxyEnvironment.of(Map.of("https_proxy", "127.0.0.1:" + proxy.getLocalPort()));
             assertThat(ask("https://far.example/x", proxies).body()).isEqualTo("secret");
             assertThat(asked.get())
                     .isEqualTo("CONNECT far.example:443 HTTP/1.1\r\nHost: far.example:443\r\n\r\n");

@@ -107,7 +107,7 @@ class TcpCheckTest {
             assertThat(
                             check.run(
                                     Checks.context(
-                                            new Tls.Options(ClientTls.ANY_PEER, "db"),
+                                            new CheckTls.Options(ClientTls.ANY_PEER, "db"),
                                             Duration.ofSeconds(10),
                                             4096)))
                     .isEqualTo(CheckResult.passing("TCP+TLS connect " + address + ": Success"));
@@ -116,7 +116,7 @@ class TcpCheckTest {
             assertThat(
                             check.run(
                                             Checks.context(
-                                                    new Tls.Options(ClientTls.DEFAULT, "db"),
+                                                    new CheckTls.Options(ClientTls.DEFAULT, "db"),
                                                     Duration.ofSeconds(10),
                                                     4096))
                                     .status())
@@ -138,7 +138,7 @@ class TcpCheckTest {
                         }
                     });
             Thread.startVirtualThread(hello);
-            var options = new Tls.Options(ClientTls.ANY_PEER, name);
+            var options = new CheckTls.Options(ClientTls.ANY_PEER, name);
 
             new TcpCheck("127.0.0.1:" + server.getLocalPort(), true)
                     .run(Checks.context(options, Duration.ofSeconds(30), 4096));

@@ -17,15 +17,15 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.check.CheckDefinition;
-import registry.agent.token.TokenUse;
+import registry.agent.token.AgentTokenType;
 import registry.api.ServiceAddress;
 import registry.api.Weights;
 import registry.common.net.HostPort;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
+import registry.rpc.transport.TransportTls;
 import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
-import registry.rpc.transport.TransportTls;
 
 class ConfigLoaderTest {
     @TempDir private Path directory;
@@ -867,7 +867,7 @@ class ConfigLoaderTest {
         var acl = sources.file("f.json", file.replace('\'', '"')).config().acl();
         assertThat(acl.server())
                 .isEqualTo(new AclConfig(true, DefaultPolicy.DENY, "m", false, false));
-        assertThat(acl.tokens()).containsEntry(TokenUse.AGENT, "a");
+        assertThat(acl.tokens()).containsEntry(AgentTokenType.AGENT, "a");
     }
 
     @Test

@@ -20,7 +20,7 @@ import registry.api.ApiException;
 import registry.api.CatalogRegistration;
 import registry.api.Txn;
 import registry.api.Weights;
-import registry.api.compat.GoBody;
+import registry.api.compat.RequestBodyDecoder;
 
 /** Bodies are read as Go reads them, and refused in its words. */
 class GoBodyTest {
@@ -87,7 +87,7 @@ class GoBodyTest {
         assertThat(service.meta()).containsEntry("a", "");
         assertThat(service.tags()).containsExactly("");
         var registration =
-                GoBody.read(
+                RequestBodyDecoder.read(
                         bytes("{\"Node\":\"n\",\"NodeMeta\":{\"a\":null}}"),
                         body -> body.record(CatalogRegistration.class));
         assertThat(registration.nodeMeta()).containsEntry("a", "");
@@ -127,7 +127,7 @@ class GoBodyTest {
         String json =
                 "{\"Name\":\"x\",\"Check\":{\"CheckID\":\"%s\",\"TTL\":\"10s\"}}"
                         .formatted("c".repeat(256));
-        assertThat(DefinitionRules.serviceFault(service(bytes(json))))
+        assertThat(DefinitionValidator.serviceFault(service(bytes(json))))
                 .contains("Invalid check: Check name and ID are limited to 255 characters");
     }
 
@@ -255,19 +255,19 @@ class GoBodyTest {
     }
 
     private static ServiceDefinition service(byte[] json) {
-        return GoBody.read(json, DefinitionBody::service);
+        return RequestBodyDecoder.read(json, ServiceDefinitionParser::service);
     }
 
     private static CheckDefinition check(byte[] json) {
-        return GoBody.read(json, body -> body.record(CheckDefinition.class));
+        return RequestBodyDecoder.read(json, body -> body.record(CheckDefinition.class));
     }
 
     private static CatalogRegistration registration(byte[] json) {
-        return GoBody.read(json, body -> body.record(CatalogRegistration.class));
+        return RequestBodyDecoder.read(json, body -> body.record(CatalogRegistration.class));
     }
 
     private static List<Txn.Op> txn(byte[] json) {
-        return GoBody.readList(json, Txn.Op.class, _ -> {});
+        return RequestBodyDecoder.readList(json, Txn.Op.class, _ -> {});
     }
 
     private static byte[] bytes(String text) {

@@ -34,7 +34,7 @@ import org.xbill.DNS.Record;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.SimpleResolver;
 import org.xbill.DNS.Type;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
@@ -62,7 +62,9 @@ class DnsServerTest {
     private int start(String settings, ServerClient catalog) throws IOException {
         int port = freePort();
         String all = "{\"ports\": {\"dns\": " + port + "}" + settings + "}";
-        var server = new DnsServer(ResponderTest.config(all), catalog, ResponderTest.metrics());
+        var server =
+                new DnsServer(
+                        DnsQueryHandlerTest.config(all), catalog, DnsQueryHandlerTest.metrics());
         opened.add(server);
         server.start();
         return port;
@@ -78,7 +80,7 @@ class DnsServerTest {
         var resolver = new SimpleResolver(new InetSocketAddress("127.0.0.1", port));
         resolver.setTCP(tcp);
         resolver.setTimeout(Duration.ofSeconds(8));
-        return resolver.sendAsync(ResponderTest.query(name, type))
+        return resolver.sendAsync(DnsQueryHandlerTest.query(name, type))
                 .toCompletableFuture()
                 .get(10, TimeUnit.SECONDS);
     }
@@ -101,7 +103,7 @@ class DnsServerTest {
     @Test
     void anAnswerComesFromTheAddressThatWasAsked() throws Exception {
         int port = start(", \"addresses\": {\"dns\": \"0.0.0.0\"}", catalog());
-        byte[] question = ResponderTest.query("web.service.consul.", Type.A).toWire();
+        byte[] question = DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
         List<InetAddress> addresses =
                 NetworkInterface.networkInterfaces()
                         .flatMap(NetworkInterface::inetAddresses)
@@ -133,21 +135,21 @@ class DnsServerTest {
         int port = start("", catalog());
         var second =
                 new DnsServer(
-                        ResponderTest.config("{\"ports\": {\"dns\": " + port + "}}"),
+                        DnsQueryHandlerTest.config("{\"ports\": {\"dns\": " + port + "}}"),
                         catalog(),
-                        ResponderTest.metrics());
+                        DnsQueryHandlerTest.metrics());
         opened.add(second);
         assertThatThrownBy(second::start)
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining("dns: listen udp 127.0.0.1:" + port);
         var everywhere =
                 new DnsServer(
-                        ResponderTest.config(
+                        DnsQueryHandlerTest.config(
                                 "{\"client_addr\": \"0.0.0.0\", \"ports\": {\"dns\": "
                                         + port
                                         + "}}"),
                         catalog(),
-                        ResponderTest.metrics());
+                        DnsQueryHandlerTest.metrics());
         opened.add(everywhere);
         assertThatThrownBy(everywhere::start)
                 .hasMessage(
@@ -164,7 +166,7 @@ class DnsServerTest {
                         new DatagramPacket(
                                 garbage, garbage.length, new InetSocketAddress("127.0.0.1", port)));
             }
-            byte[] good = ResponderTest.query("web.service.consul.", Type.A).toWire();
+            byte[] good = DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
             socket.send(
                     new DatagramPacket(
                             good, good.length, new InetSocketAddress("127.0.0.1", port)));
@@ -185,12 +187,12 @@ class DnsServerTest {
         private final AtomicInteger most = new AtomicInteger();
 
         @Override
-        public Answer readNow(ServerRequest request) {
+        public ApiResponse readNow(ServerRequest request) {
             return read(request);
         }
 
         @Override
-        public Answer read(ServerRequest request) {
+        public ApiResponse read(ServerRequest request) {
             most.accumulateAndGet(readers.incrementAndGet(), Math::max);
             LockSupport.parkNanos(5_000_000);
             readers.decrementAndGet();
@@ -226,7 +228,8 @@ class DnsServerTest {
             var out = new DataOutputStream(socket.getOutputStream());
             var in = new DataInputStream(socket.getInputStream());
             for (int i = 0; i < 3; i++) {
-                byte[] question = ResponderTest.query("web.service.consul.", Type.SRV).toWire();
+                byte[] question =
+                        DnsQueryHandlerTest.query("web.service.consul.", Type.SRV).toWire();
                 out.writeShort(question.length);
                 out.write(question);
                 var answer = new byte[in.readUnsignedShort()];
@@ -266,14 +269,14 @@ class DnsServerTest {
         var silent =
                 new ServerClient() {
                     @Override
-                    public Answer read(ServerRequest request) throws InterruptedException {
+                    public ApiResponse read(ServerRequest request) throws InterruptedException {
                         waiting.incrementAndGet();
                         new CountDownLatch(1).await();
                         throw new IllegalStateException();
                     }
                 };
         int port = start(", \"recursors\": [\"127.0.0.1:%d\"]".formatted(other), silent);
-        byte[] question = ResponderTest.query("web.service.consul.", Type.A).toWire();
+        byte[] question = DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
         var at = new InetSocketAddress("127.0.0.1", port);
         try (var client = new DatagramSocket()) {
             await().until(() -> {
@@ -300,7 +303,7 @@ class DnsServerTest {
                                     .formatted(proxy.getLocalPort(), good),
                             catalog());
             var server = new InetSocketAddress("127.0.0.1", port);
-            byte[] question = ResponderTest.query("B.node.other.", Type.A).toWire();
+            byte[] question = DnsQueryHandlerTest.query("B.node.other.", Type.A).toWire();
             client.send(new DatagramPacket(question, question.length, server));
             proxy.setSoTimeout(30_000);
             client.setSoTimeout(30_000);

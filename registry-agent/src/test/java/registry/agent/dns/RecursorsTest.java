@@ -57,14 +57,14 @@ class RecursorsTest {
                 var over = new AtomicInteger();
                 for (int n = 0; n < QUESTIONS; n++) {
                     Message question =
-                            ResponderTest.query((equal ? "same" : n) + ".example.", Type.A);
+                            DnsQueryHandlerTest.query((equal ? "same" : n) + ".example.", Type.A);
                     threads.execute(() -> {
                         assertThat(recursors.ask(question, false, GREEDY)).isNull();
                         over.incrementAndGet();
                     });
                 }
                 await().until(() -> over.get() >= QUESTIONS - 512);
-                Message good = ResponderTest.query("good.example.", Type.A);
+                Message good = DnsQueryHandlerTest.query("good.example.", Type.A);
                 assertThat(recursors.ask(good, false, MODEST)).isNotNull();
             }
             threads.shutdownNow();

@@ -14,7 +14,7 @@ import registry.api.NodeService;
 import registry.api.ServiceEntry;
 import registry.api.Weights;
 import registry.api.json.Json;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
@@ -115,7 +115,7 @@ final class StubCatalog implements ServerClient {
     }
 
     @Override
-    public Answer read(ServerRequest request) {
+    public ApiResponse read(ServerRequest request) {
         lastParams = request.params();
         if (!up) {
             throw ApiException.noLeader();
@@ -124,7 +124,7 @@ final class StubCatalog implements ServerClient {
                 && !queries.containsKey(request.name())) {
             throw ApiException.notFound("Query not found");
         }
-        return Answer.json(Json.write(body(request))).withIndex(index);
+        return ApiResponse.json(Json.write(body(request))).withIndex(index);
     }
 
     private Object body(ServerRequest request) {

@@ -73,11 +73,11 @@ class ForgedRecordsTest {
         MemberTable victim = simulation.machines.get("n1").process.table;
         MemberRecord real = victim.find("n1").orElseThrow();
         MemberRecord forged = TestRecords.forge(real, fields);
-        Input.Message message =
+        ProtocolEvent.Message message =
                 posesAsTheMember
-                        ? new Input.Message(
+                        ? new ProtocolEvent.Message(
                                 forged.process(), GossipMessage.of(forged, 0, List.of()))
-                        : new Input.Message(
+                        : new ProtocolEvent.Message(
                                 new UUID(6, 6), GossipMessage.of(null, 0, List.of(forged)));
         simulation.machines.get("n2").process.take(message);
         simulation.machines.get("n4").process.take(message);
@@ -124,7 +124,7 @@ class ForgedRecordsTest {
                         real, Map.of("Via", new UUID(8, 8), "Incarnation", real.incarnation() + 1));
 
         observer.take(
-                new Input.Message(
+                new ProtocolEvent.Message(
                         new UUID(6, 6), GossipMessage.of(null, 0, List.of(left, restart))));
 
         assertThat(observer.table.find("n1").orElseThrow().lives()).isTrue();
@@ -145,7 +145,8 @@ class ForgedRecordsTest {
 
         simulation.start(newcomer);
         newcomer.process.take(
-                new Input.Message(new UUID(6, 6), GossipMessage.of(null, 0, List.of(forged))));
+                new ProtocolEvent.Message(
+                        new UUID(6, 6), GossipMessage.of(null, 0, List.of(forged))));
         simulation.runUntil(END_MILLIS);
 
         assertThat(newcomer.process.table.find("n1")).isEqualTo(victim.find("n1"));

@@ -12,7 +12,7 @@ import org.jgroups.BytesMessage;
 import registry.api.json.Json;
 import registry.rpc.encryption.DatagramCipher;
 import registry.rpc.encryption.Keyring;
-import registry.server.leader.Members;
+import registry.server.leader.MembershipView;
 
 /**
  * Fuzzes the datagrams and messages of port 8301. Input that can be decoded is passed to the
@@ -33,7 +33,7 @@ public final class GossipFuzzer {
         cipher = new DatagramCipher(keyring);
 
         MemberRecord third = TestRecords.member("n3", "::1", 3);
-        List<MemberRecord> records = List.of(third, SELF.in(Members.State.FAILED, 5));
+        List<MemberRecord> records = List.of(third, SELF.in(MembershipView.State.FAILED, 5));
         var event =
                 new UserEvent(new UUID(1, 1).toString(), "deploy", new byte[1], "", "", "", 1, 1);
         byte[] datagram =
@@ -65,41 +65,41 @@ public final class GossipFuzzer {
     }
 
     public static void fuzzerTestOneInput(byte[] bytes) {
-        Input input = decode(bytes);
+        ProtocolEvent input = decode(bytes);
         if (input == null) {
             return;
         }
         var table = new MemberTable(60_000, 60_000);
         var node = new LocalNode(SELF, new LocalClock(0), table, new Random(1));
-        var protocol = new MembershipProtocol(node, new NameConflict());
-        protocol.step(0, new Input.Tick(0));
-        protocol.step(1, new Input.Message(PEER.process(), GossipMessage.hello(PEER, 2)));
+        var protocol = new MembershipProtocol(node, new NameConflictResolver());
+        protocol.step(0, new ProtocolEvent.Tick(0));
+        protocol.step(1, new ProtocolEvent.Message(PEER.process(), GossipMessage.hello(PEER, 2)));
         encode(protocol.step(2, input));
         for (long millis : TICK_MILLIS) {
             table.all().forEach(MemberRecord::member);
-            encode(protocol.step(millis, new Input.Tick(millis)));
+            encode(protocol.step(millis, new ProtocolEvent.Tick(millis)));
         }
     }
 
     /** Returns null for input that the transport drops. */
-    private static Input decode(byte[] bytes) {
+    private static ProtocolEvent decode(byte[] bytes) {
         byte[] plain = cipher.open(bytes, bytes.length);
         Datagram datagram = plain == null ? null : Datagram.read(plain, plain.length);
         if (datagram != null) {
-            return new Input.Packet(datagram, PEER.at());
+            return new ProtocolEvent.Packet(datagram, PEER.at());
         }
         try {
-            return SWIM.decode(PEER.process(), new BytesMessage(null, bytes));
+            return GossipEventLoop.decode(PEER.process(), new BytesMessage(null, bytes));
         } catch (UncheckedIOException malformed) {
             return null;
         }
     }
 
-    private static void encode(List<Output> outputs) {
-        for (Output output : outputs) {
+    private static void encode(List<ProtocolAction> outputs) {
+        for (ProtocolAction output : outputs) {
             switch (output) {
-                case Output.Tell tell -> Json.write(tell.message());
-                case Output.Send send -> send.datagram().bytes();
+                case ProtocolAction.SendMessage tell -> Json.write(tell.message());
+                case ProtocolAction.Send send -> send.datagram().bytes();
                 default -> {}
             }
         }

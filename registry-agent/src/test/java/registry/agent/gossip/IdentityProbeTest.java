@@ -23,8 +23,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.gossip.encryption.IdentityProbe;
 import registry.agent.gossip.encryption.IdentityProbe.Identity;
 import registry.rpc.encryption.Keyring;
-import registry.server.leader.Members;
-import registry.server.leader.Members.ProbeResult;
+import registry.server.leader.MembershipView;
+import registry.server.leader.MembershipView.ProbeResult;
 
 @Execution(ExecutionMode.CONCURRENT)
 class IdentityProbeTest {
@@ -51,7 +51,7 @@ class IdentityProbeTest {
         int port = freePort();
         Keyring keyring = keyring(encrypted);
         try (var n1 = start(node("n1", port).with(keyring))) {
-            n1.publish(new TreeMap<>(Map.of(Members.CLUSTER_ID, "ours")));
+            n1.publish(new TreeMap<>(Map.of(MembershipView.CLUSTER_ID, "ours")));
             await().until(() -> n1.ownRecord().peer().clusterId().equals("ours"));
             awaitResult(port, keyring, ProbeResult.RUNNING);
 

@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.CpuTime;
 import registry.agent.gossip.Datagram.Kind;
 import registry.api.json.Json;
-import registry.server.leader.Members.State;
+import registry.server.leader.MembershipView.State;
 
 /** Single steps; whole clusters are in {@link SimulationTest}. */
 class MembershipProtocolTest {
@@ -35,8 +35,8 @@ class MembershipProtocolTest {
     }
 
     private static MembershipProtocol protocol(LocalNode node) {
-        var protocol = new MembershipProtocol(node, new NameConflict());
-        protocol.step(0, new Input.Tick(0));
+        var protocol = new MembershipProtocol(node, new NameConflictResolver());
+        protocol.step(0, new ProtocolEvent.Tick(0));
         return protocol;
     }
 
@@ -54,7 +54,7 @@ class MembershipProtocolTest {
                     return () -> {
                         var read = Json.read(message, GossipMessage.class);
                         protocol(member("n1", 8301))
-                                .step(10, new Input.Message(other.process(), read));
+                                .step(10, new ProtocolEvent.Message(other.process(), read));
                     };
                 });
     }
@@ -83,9 +83,9 @@ class MembershipProtocolTest {
             MemberRecord other = member("n" + i, 8300 + i);
             MemberRecord dead = self.with(self.facts(), 1, 1, State.FAILED, 0);
             var report = GossipMessage.of(other, 2, List.of(dead));
-            for (Output output :
-                    protocol.step(10 * i, new Input.Message(other.process(), report))) {
-                if (output instanceof Output.Tell(var to, GossipMessage answer)
+            for (ProtocolAction output :
+                    protocol.step(10 * i, new ProtocolEvent.Message(other.process(), report))) {
+                if (output instanceof ProtocolAction.SendMessage(var to, GossipMessage answer)
                         && to.contains(other.at())
                         && answer.self() != null) {
                     versions.add(answer.self().version());
@@ -104,22 +104,24 @@ class MembershipProtocolTest {
         for (int i = 2; i < 30; i++) {
             others.add(member("n" + i, 8300 + i));
         }
-        Set<UUID> watched = Neighbours.of(self.process(), others).all().keySet();
+        Set<UUID> watched = Neighbors.of(self.process(), others).all().keySet();
         MemberRecord suspect =
                 others.stream().filter(o -> !watched.contains(o.process())).findFirst().get();
         MemberRecord refutation = suspect.with(suspect.facts(), 1, 1, State.ALIVE, 0);
         MembershipProtocol protocol = protocol(self);
         UUID from = watched.iterator().next();
-        protocol.step(1, new Input.Message(from, GossipMessage.of(null, 0, others)));
+        protocol.step(1, new ProtocolEvent.Message(from, GossipMessage.of(null, 0, others)));
         var failure = GossipMessage.of(null, 0, List.of(suspect.in(said, 0)));
-        assertThat(protocol.step(2, new Input.Message(from, failure)))
+        assertThat(protocol.step(2, new ProtocolEvent.Message(from, failure)))
                 .anyMatch(output ->
-                        output instanceof Output.Tell(var to, var message)
+                        output instanceof ProtocolAction.SendMessage(var to, var message)
                                 && to.contains(suspect.at()));
-        protocol.step(300, new Input.Message(from, GossipMessage.of(null, 0, List.of(refutation))));
+        protocol.step(
+                300,
+                new ProtocolEvent.Message(from, GossipMessage.of(null, 0, List.of(refutation))));
         for (long now = protocol.wakeAt(); now < 2_000; now = protocol.wakeAt()) {
-            assertThat(protocol.step(now, new Input.Tick(now)))
-                    .noneMatch(output -> output instanceof Output.Log);
+            assertThat(protocol.step(now, new ProtocolEvent.Tick(now)))
+                    .noneMatch(output -> output instanceof ProtocolAction.Log);
         }
     }
 
@@ -128,16 +130,18 @@ class MembershipProtocolTest {
         MemberRecord self = member("n1", 8301);
         MemberRecord other = member("n2", 8302);
         MembershipProtocol protocol = protocol(self);
-        protocol.step(2, new Input.Message(other.process(), GossipMessage.of(other, 2, List.of())));
-        protocol.step(10, new Input.ConnectionLost(other.at()));
+        protocol.step(
+                2,
+                new ProtocolEvent.Message(other.process(), GossipMessage.of(other, 2, List.of())));
+        protocol.step(10, new ProtocolEvent.ConnectionLost(other.at()));
         // What came before the end of the connection proves nothing.
-        assertThat(protocol.step(11, new Input.Ping(other.process(), false))).isEmpty();
-        assertThat(protocol.step(200, new Input.Ping(other.process(), false)))
+        assertThat(protocol.step(11, new ProtocolEvent.Ping(other.process(), false))).isEmpty();
+        assertThat(protocol.step(200, new ProtocolEvent.Ping(other.process(), false)))
                 .anyMatch(output ->
-                        output instanceof Output.Tell(var to, GossipMessage message)
+                        output instanceof ProtocolAction.SendMessage(var to, GossipMessage message)
                                 && to.contains(other.at())
                                 && message.self() != null);
-        assertThat(protocol.step(201, new Input.Ping(other.process(), false))).isEmpty();
+        assertThat(protocol.step(201, new ProtocolEvent.Ping(other.process(), false))).isEmpty();
     }
 
     /** Somebody has opened the port for TCP alone. Answers to datagrams may pass all the same. */
@@ -150,23 +154,23 @@ class MembershipProtocolTest {
         var ack = new Datagram(Kind.ACK, id, self.process(), id, self.at());
         LocalNode node = node(self);
         MembershipProtocol protocol = protocol(node);
-        protocol.step(2, new Input.Message(id, GossipMessage.of(other, 2, List.of())));
+        protocol.step(2, new ProtocolEvent.Message(id, GossipMessage.of(other, 2, List.of())));
         for (long now = protocol.wakeAt(); now < 40_000; now = protocol.wakeAt()) {
-            for (Output output : protocol.step(now, new Input.Tick(now))) {
-                if (output instanceof Output.Ping) {
-                    protocol.step(now, new Input.Ping(id, false));
+            for (ProtocolAction output : protocol.step(now, new ProtocolEvent.Tick(now))) {
+                if (output instanceof ProtocolAction.Ping) {
+                    protocol.step(now, new ProtocolEvent.Ping(id, false));
                 } else if (answersPass
-                        && output instanceof Output.Send(Datagram datagram, var to)
+                        && output instanceof ProtocolAction.Send(Datagram datagram, var to)
                         && datagram.kind() == Kind.PING) {
-                    protocol.step(now, new Input.Packet(ack, to));
+                    protocol.step(now, new ProtocolEvent.Packet(ack, to));
                 }
             }
         }
         assertThat(node.lacksUdp).isTrue();
         var heartbeat =
                 new Datagram(Kind.HEARTBEAT, id, self.process(), self.process(), other.at());
-        protocol.step(40_000, new Input.Packet(heartbeat, other.at()));
-        protocol.step(41_000, new Input.Tick(41_000));
+        protocol.step(40_000, new ProtocolEvent.Packet(heartbeat, other.at()));
+        protocol.step(41_000, new ProtocolEvent.Tick(41_000));
         assertThat(node.lacksUdp).isFalse();
     }
 }

@@ -19,7 +19,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
-import registry.server.leader.Members.State;
+import registry.server.leader.MembershipView.State;
 
 /**
  * A cluster of {@link MembershipProtocol}s with a clock that is moved by hand and a network that
@@ -131,13 +131,13 @@ final class Simulation {
         final Machine machine;
         final UUID id = new UUID(random.nextLong(), random.nextLong());
         final MemberTable table = new MemberTable(3_600_000, 3_600_000);
-        final NameConflict check = new NameConflict();
+        final NameConflictResolver check = new NameConflictResolver();
         final MembershipProtocol protocol;
         final Map<String, State> said = new TreeMap<>();
         final Map<UUID, Long> heard = new HashMap<>();
         final Map<UUID, List<Long>> questions = new HashMap<>();
         final Map<UUID, Long> lastMessage = new HashMap<>();
-        final List<Input> waiting = new ArrayList<>();
+        final List<ProtocolEvent> waiting = new ArrayList<>();
         final Set<Machine> connected = new LinkedHashSet<>();
         boolean frozen;
         long nextTick = Long.MAX_VALUE;
@@ -178,7 +178,7 @@ final class Simulation {
             return machine.process == this;
         }
 
-        void take(Input input) {
+        void take(ProtocolEvent input) {
             if (!isAlive()) {
                 return;
             }
@@ -191,13 +191,14 @@ final class Simulation {
             step(input);
         }
 
-        private void step(Input input) {
+        private void step(ProtocolEvent input) {
             UUID from =
                     switch (input) {
-                        case Input.Packet packet when packet.datagram().receiver().equals(id) ->
+                        case ProtocolEvent.Packet packet
+                                when packet.datagram().receiver().equals(id) ->
                                 packet.datagram().source();
-                        case Input.Ping message -> message.from();
-                        case Input.Message message -> message.from();
+                        case ProtocolEvent.Ping message -> message.from();
+                        case ProtocolEvent.Message message -> message.from();
                         default -> null;
                     };
             if (from != null) {
@@ -205,7 +206,7 @@ final class Simulation {
                 lastHeardAny = now;
             }
             steps++;
-            for (Output output : protocol.step(now, input)) {
+            for (ProtocolAction output : protocol.step(now, input)) {
                 act(this, output);
             }
             schedule();
@@ -228,7 +229,7 @@ final class Simulation {
 
         void tick() {
             if (now >= protocol.wakeAt()) {
-                step(new Input.Tick(now + machine.clock));
+                step(new ProtocolEvent.Tick(now + machine.clock));
             } else {
                 schedule();
             }
@@ -238,7 +239,7 @@ final class Simulation {
         void resume() {
             frozen = false;
             resumed = now;
-            List<Input> arrived = List.copyOf(waiting);
+            List<ProtocolEvent> arrived = List.copyOf(waiting);
             waiting.clear();
             arrived.forEach(this::step);
             nextTick = Long.MAX_VALUE;
@@ -307,7 +308,7 @@ final class Simulation {
                 50 + random.nextInt(50),
                 () -> {
                     if (process.isAlive()) {
-                        process.step(new Input.Tick(now + machine.clock));
+                        process.step(new ProtocolEvent.Tick(now + machine.clock));
                         lookForOthers(process);
                         awaitAcceptance(process);
                     }
@@ -321,7 +322,7 @@ final class Simulation {
                 seeds.add(Seed.joinAddress(other.at));
             }
         }
-        process.take(new Input.Seeds(seeds));
+        process.take(new ProtocolEvent.Seeds(seeds));
     }
 
     private void lookForOthers(Process process) {
@@ -348,7 +349,7 @@ final class Simulation {
             for (Machine peer : process.connected) {
                 Process other = peer.process;
                 if (other != null && other.connected.remove(machine) && passes(machine, peer)) {
-                    in(latency(), () -> other.take(new Input.ConnectionLost(machine.at)));
+                    in(latency(), () -> other.take(new ProtocolEvent.ConnectionLost(machine.at)));
                 }
             }
         }
@@ -380,11 +381,11 @@ final class Simulation {
         }
         machine.left = true;
         // It tells its neighbours, which may all have just lost their power.
-        Set<UUID> told = Neighbours.of(process.id, process.table.all()).all().keySet();
+        Set<UUID> told = Neighbors.of(process.id, process.table.all()).all().keySet();
         boolean isHeard = reachable(process).stream().anyMatch(other -> told.contains(other.id));
         machine.witnesses = isHeard ? witnesses(process) : List.of();
         note(machine + " leaves");
-        process.take(new Input.Leave());
+        process.take(new ProtocolEvent.Leave());
         in(
                 300,
                 () -> {
@@ -423,7 +424,7 @@ final class Simulation {
                             if (other != victim
                                     && other.process != null
                                     && !other.process.id.equals(datagram.receiver())) {
-                                other.process.take(new Input.Packet(datagram, victim.at));
+                                other.process.take(new ProtocolEvent.Packet(datagram, victim.at));
                             }
                         }
                     });
@@ -470,36 +471,36 @@ final class Simulation {
                 .toList();
     }
 
-    private void act(Process process, Output output) {
+    private void act(Process process, ProtocolAction output) {
         switch (output) {
-            case Output.Send send -> datagram(process, send.datagram(), send.to());
-            case Output.Tell tell ->
+            case ProtocolAction.Send send -> datagram(process, send.datagram(), send.to());
+            case ProtocolAction.SendMessage tell ->
                     tell.to()
                             .forEach(to ->
                                     message(
                                             process,
                                             to,
-                                            new Input.Message(process.id, tell.message())));
-            case Output.Ping ping -> {
+                                            new ProtocolEvent.Message(process.id, tell.message())));
+            case ProtocolAction.Ping ping -> {
                 Machine to = byAddress.get(ping.to());
                 if (to != null && to.process != null) {
                     question(process, to.process.id);
                 }
-                message(process, ping.to(), new Input.Ping(process.id, ping.wantsAck()));
+                message(process, ping.to(), new ProtocolEvent.Ping(process.id, ping.wantsAck()));
             }
-            case Output.Disconnect dead -> {}
-            case Output.Deliver delivered -> {}
-            case Output.Left _,
-                    Output.Announced _,
-                    Output.JoinResponse _,
-                    Output.WrongDatacenter _ -> {}
-            case Output.Changed changed -> judge(process);
-            case Output.GiveUp why -> {
+            case ProtocolAction.Disconnect dead -> {}
+            case ProtocolAction.Deliver delivered -> {}
+            case ProtocolAction.Left _,
+                    ProtocolAction.Announced _,
+                    ProtocolAction.JoinResponse _,
+                    ProtocolAction.WrongDatacenter _ -> {}
+            case ProtocolAction.Changed changed -> judge(process);
+            case ProtocolAction.GiveUp why -> {
                 note(process.machine + " gives up: " + why.reason());
                 process.machine.refused = true;
                 kill(process.machine);
             }
-            case Output.Log line -> note(process.machine + ": " + line.line());
+            case ProtocolAction.Log line -> note(process.machine + ": " + line.line());
         }
     }
 
@@ -528,7 +529,7 @@ final class Simulation {
                 latency(),
                 () -> {
                     if (machine.process != null) {
-                        machine.process.take(new Input.Packet(datagram, from.machine.at));
+                        machine.process.take(new ProtocolEvent.Packet(datagram, from.machine.at));
                     }
                 });
     }
@@ -542,7 +543,7 @@ final class Simulation {
     }
 
     /** TCP delivers in order, and when the way is free again. */
-    private void message(Process from, InetSocketAddress to, Input message) {
+    private void message(Process from, InetSocketAddress to, ProtocolEvent message) {
         from.sent++;
         Machine machine = byAddress.get(to);
         if (machine == null) {
@@ -551,7 +552,7 @@ final class Simulation {
         Process receiver = machine.process;
         if (receiver == null) {
             if (passes(from.machine, machine) && passes(machine, from.machine) && !isLost()) {
-                in(2 * latency(), () -> from.take(new Input.Refused(to)));
+                in(2 * latency(), () -> from.take(new ProtocolEvent.Refused(to)));
             }
             return;
         }
@@ -560,7 +561,7 @@ final class Simulation {
         at(when, () -> deliver(from, receiver, message, 20));
     }
 
-    private void deliver(Process from, Process to, Input message, int attempts) {
+    private void deliver(Process from, Process to, ProtocolEvent message, int attempts) {
         if (!to.isAlive() || attempts == 0) {
             return;
         }
@@ -579,7 +580,7 @@ final class Simulation {
         if (process.isAlive() && !process.check.passes(now, true, process.joined)) {
             in(50, () -> awaitAcceptance(process));
         } else if (process.isAlive()) {
-            process.take(new Input.Started());
+            process.take(new ProtocolEvent.Started());
             contactSeeds(process);
         }
     }

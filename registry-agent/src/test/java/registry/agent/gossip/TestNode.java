@@ -61,19 +61,19 @@ record TestNode(
         return new TestNode(name, id, port, seeds, reconnectTimeout, memory, ring);
     }
 
-    static JGroupsMembership start(TestNode node) throws IOException {
+    static GossipMembership start(TestNode node) throws IOException {
         return start(config(node));
     }
 
-    static JGroupsMembership start(GossipConfig config) throws IOException {
-        var membership = new JGroupsMembership(config);
+    static GossipMembership start(GossipConfig config) throws IOException {
+        var membership = new GossipMembership(config);
         membership.open();
         membership.announce();
         return membership;
     }
 
-    static JGroupsMembership prepare(TestNode node) {
-        return new JGroupsMembership(config(node));
+    static GossipMembership prepare(TestNode node) {
+        return new GossipMembership(config(node));
     }
 
     static GossipConfig config(TestNode node) {
@@ -147,7 +147,7 @@ record TestNode(
     }
 
     /** Connections are cut, not ended, as a kernel does for a killed process. */
-    static void kill(JGroupsMembership member) throws Exception {
+    static void kill(GossipMembership member) throws Exception {
         member.protocol().datagrams().close();
         ((GossipTcp) member.protocol().getTransport()).clearConnections(false);
         member.close();

@@ -16,7 +16,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
@@ -24,7 +24,7 @@ import registry.rpc.ServerRequest;
 class FairnessTest {
     private static final String FLOODER = "127.0.0.3";
     private static final String OTHER = "127.0.0.2";
-    private static final Answer OK = Answer.text(200, "ok");
+    private static final ApiResponse OK = ApiResponse.text(200, "ok");
 
     private final List<Wire> wires = new ArrayList<>();
     private TestApi api;
@@ -48,13 +48,13 @@ class FairnessTest {
         var servers =
                 new ServerClient() {
                     @Override
-                    public Answer readNow(ServerRequest request) {
+                    public ApiResponse readNow(ServerRequest request) {
                         onSelector.accept(request.client());
                         return onVirtualThread == null ? OK : null;
                     }
 
                     @Override
-                    public Answer read(ServerRequest request) {
+                    public ApiResponse read(ServerRequest request) {
                         if (onVirtualThread != null && !request.client().isEmpty()) {
                             onVirtualThread.accept(request.client());
                         }

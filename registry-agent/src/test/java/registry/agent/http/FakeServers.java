@@ -11,11 +11,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import registry.api.ApiException;
 import registry.api.json.Json;
-import registry.common.util.Bytes;
-import registry.rpc.Answer;
-import registry.rpc.Content;
+import registry.common.util.ByteArrays;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.rpc.StreamingBody;
 
 /**
  * Servers with one index for all they know: every write moves it and wakes all that is held. Keys
@@ -31,7 +31,7 @@ final class FakeServers implements ServerClient {
     final List<ServerRequest> called = new CopyOnWriteArrayList<>();
     final ConcurrentSkipListMap<String, byte[]> values = new ConcurrentSkipListMap<>();
     volatile byte[] body = "[]".getBytes(StandardCharsets.UTF_8);
-    volatile Content content;
+    volatile StreamingBody content;
     volatile ApiException failure;
     volatile boolean recording = true;
     volatile boolean hasAccessControl = true;
@@ -47,7 +47,7 @@ final class FakeServers implements ServerClient {
     }
 
     @Override
-    public Answer read(ServerRequest request) throws InterruptedException {
+    public ApiResponse read(ServerRequest request) throws InterruptedException {
         if (recording) {
             asked.add(request);
         }
@@ -63,7 +63,7 @@ final class FakeServers implements ServerClient {
             }
             values.put(request.name(), request.body());
             change();
-            return Answer.json(Json.write(true)).withIndex(0);
+            return ApiResponse.json(Json.write(true)).withIndex(0);
         }
         if (!hasAccessControl && request.method().equals(ServerRequest.ACL_GRANT)) {
             throw new ApiException(ApiException.Kind.ACL_DISABLED, "ACL support disabled");
@@ -88,18 +88,18 @@ final class FakeServers implements ServerClient {
         }
     }
 
-    private Answer reply(ServerRequest request) {
+    private ApiResponse reply(ServerRequest request) {
         if (content != null) {
-            return Answer.json(Bytes.NONE).withContent(content).withIndex(index.get());
+            return ApiResponse.json(ByteArrays.NONE).withContent(content).withIndex(index.get());
         }
         if (!request.method().equals("GET /v1/kv/")) {
             byte[] json = request.has("pretty") ? Json.writePretty(Json.tree(body)) : body;
-            return Answer.json(json).withIndex(index.get());
+            return ApiResponse.json(json).withIndex(index.get());
         }
         byte[] value = values.get(request.name());
         return value == null
-                ? Answer.empty(404).withIndex(index.get())
-                : Answer.json(request.has("raw") ? value : Json.write(value))
+                ? ApiResponse.empty(404).withIndex(index.get())
+                : ApiResponse.json(request.has("raw") ? value : Json.write(value))
                         .withIndex(index.get());
     }
 

@@ -19,13 +19,13 @@ import jdk.jfr.consumer.RecordingFile;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.agent.SingleServer;
-import registry.agent.http.route.Need;
+import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.QueryString;
-import registry.agent.http.route.Request;
+import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.Route;
 import registry.api.ApiException;
+import registry.rpc.RouteFlag;
 import registry.server.config.AclConfig;
-import registry.rpc.Trait;
 
 /** Servers answer reads on the selector's thread, where nothing may wait. */
 class ImmediateRoutesTest {
@@ -51,12 +51,12 @@ class ImmediateRoutesTest {
                 var api = new TestApi(TestApi.config("{}"), single.server);
                 var recording = new Recording()) {
             await().until(single.server.consensus()::isReadyLeader);
-            Map<Route, Request> requests = new HashMap<>();
+            Map<Route, ApiRequest> requests = new HashMap<>();
             for (Route route : api.http.routes().all()) {
-                if (route.is(Trait.READ)) {
+                if (route.is(RouteFlag.READ)) {
                     // To know a token may take a call.
-                    assertThat(route.need()).isSameAs(Need.SERVERS);
-                    Request request = to(route);
+                    assertThat(route.need()).isSameAs(RequiredPermission.SERVERS);
+                    ApiRequest request = to(route);
                     if (isInMemory(route, request)) {
                         requests.put(route, request);
                     }
@@ -77,7 +77,7 @@ class ImmediateRoutesTest {
         }
     }
 
-    private static boolean isInMemory(Route route, Request request) throws Exception {
+    private static boolean isInMemory(Route route, ApiRequest request) throws Exception {
         try {
             // An answer is known to be short when it was made before.
             route.handler().answer(request);
@@ -88,8 +88,8 @@ class ImmediateRoutesTest {
     }
 
     /** A request for something that is not there. */
-    private static Request to(Route route) {
-        return new Request(
+    private static ApiRequest to(Route route) {
+        return new ApiRequest(
                 route.method(),
                 route.path() + "x",
                 "x",
@@ -99,7 +99,7 @@ class ImmediateRoutesTest {
                 "",
                 null,
                 false,
-                Request.NO_BODY,
+                ApiRequest.NO_BODY,
                 InputStream.nullInputStream());
     }
 

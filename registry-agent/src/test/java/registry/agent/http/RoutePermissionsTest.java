@@ -38,13 +38,13 @@ import registry.agent.SingleServer;
 import registry.agent.config.AgentConfig;
 import registry.api.ApiException;
 import registry.api.json.Json;
-import registry.server.Server;
-import registry.server.acl.policy.DefaultPolicy;
-import registry.server.acl.policy.Grant;
-import registry.server.config.AclConfig;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.Server;
+import registry.server.acl.policy.DefaultPolicy;
+import registry.server.acl.policy.ResolvedToken;
+import registry.server.config.AclConfig;
 
 /**
  * Asks each route of the table without a token, with all rights but one that it needs, and with
@@ -246,7 +246,7 @@ class RoutePermissionsTest {
     /** The way to the servers, which can be cut. */
     private static class Reachable implements ServerClient {
         private final ServerClient serverClient;
-        private final Set<Future<Answer>> asked = ConcurrentHashMap.newKeySet();
+        private final Set<Future<ApiResponse>> asked = ConcurrentHashMap.newKeySet();
         private volatile boolean cut;
 
         /** Whether the leader has no access control yet. */
@@ -267,7 +267,7 @@ class RoutePermissionsTest {
         }
 
         @Override
-        public Answer read(ServerRequest request) throws InterruptedException {
+        public ApiResponse read(ServerRequest request) throws InterruptedException {
             if (cut) {
                 throw ApiException.noLeader();
             }
@@ -569,10 +569,10 @@ class RoutePermissionsTest {
         var silent =
                 new Reachable(server) {
                     @Override
-                    public Answer read(ServerRequest request) throws InterruptedException {
+                    public ApiResponse read(ServerRequest request) throws InterruptedException {
                         if (request.isWrite()) {
                             sent.add(request.token());
-                            return Answer.json(Json.write(true));
+                            return ApiResponse.json(Json.write(true));
                         }
                         new Semaphore(0).acquire();
                         throw new AssertionError();
@@ -726,7 +726,7 @@ class RoutePermissionsTest {
             var end = Instant.now().plusSeconds(2);
             var rules = List.of("agent_prefix \"\" { policy = \"read\" }");
             agent.servers.body =
-                    Json.write(new Grant("a", rules, DefaultPolicy.DENY, end.toString()));
+                    Json.write(new ResolvedToken("a", rules, DefaultPolicy.DENY, end.toString()));
             assertThat(self(agent, "short")).isEqualTo(200);
             agent.servers.failure = ApiException.noLeader();
             await().untilAsserted(() -> assertThat(self(agent, "short")).isEqualTo(403));

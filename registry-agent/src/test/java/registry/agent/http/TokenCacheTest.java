@@ -8,18 +8,18 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
-import registry.server.acl.policy.DefaultPolicy;
-import registry.server.acl.policy.Grant;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
-import registry.server.acl.Tokens;
+import registry.server.acl.StateTokenResolver;
+import registry.server.acl.policy.DefaultPolicy;
+import registry.server.acl.policy.ResolvedToken;
 
 /** With the default policy {@code warn}, the servers accept every secret that a client invents. */
 class TokenCacheTest {
     /** The secrets for which the agent holds a blocking query. */
     private final Set<String> watched = ConcurrentHashMap.newKeySet();
 
-    private Answer grant(ServerRequest request) throws InterruptedException {
+    private ApiResponse grant(ServerRequest request) throws InterruptedException {
         if (request.minIndex() > 0) {
             watched.add(request.token());
             try {
@@ -28,8 +28,10 @@ class TokenCacheTest {
                 watched.remove(request.token());
             }
         }
-        String accessor = request.token().equals("valid") ? "accessor" : Tokens.UNKNOWN_ACCESSOR;
-        return Answer.json(Json.write(new Grant(accessor, List.of(), DefaultPolicy.WARN, "")))
+        String accessor =
+                request.token().equals("valid") ? "accessor" : StateTokenResolver.UNKNOWN_ACCESSOR;
+        return ApiResponse.json(
+                        Json.write(new ResolvedToken(accessor, List.of(), DefaultPolicy.WARN, "")))
                 .withIndex(1);
     }
 

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.http.route.QueryString;
-import registry.agent.http.route.UrlText;
+import registry.agent.http.route.UrlCodec;
 import registry.common.net.PercentEncoding;
 
 /** Paths and parameters are read and written as Go does. */
@@ -28,8 +28,8 @@ class UrlTextTest {
         "/a/.b/..c,/a/.b/..c"
     })
     void pathsAreCleaned(String path, String clean) {
-        assertThat(UrlText.clean(path)).isEqualTo(clean);
-        assertThat(UrlText.isClean(path)).isEqualTo(path.equals(clean));
+        assertThat(UrlCodec.clean(path)).isEqualTo(clean);
+        assertThat(UrlCodec.isClean(path)).isEqualTo(path.equals(clean));
     }
 
     @Test
@@ -42,10 +42,10 @@ class UrlTextTest {
             for (int c = random.nextInt(10); c > 0; c--) {
                 path.append("./a".charAt(random.nextInt(3)));
             }
-            String clean = UrlText.clean(path.toString());
-            assertThat(UrlText.isClean(clean)).as(clean).isTrue();
-            assertThat(UrlText.clean(clean)).isEqualTo(clean);
-            assertThat(UrlText.isClean(path.toString()))
+            String clean = UrlCodec.clean(path.toString());
+            assertThat(UrlCodec.isClean(clean)).as(clean).isTrue();
+            assertThat(UrlCodec.clean(clean)).isEqualTo(clean);
+            assertThat(UrlCodec.isClean(path.toString()))
                     .as(path.toString())
                     .isEqualTo(clean.contentEquals(path));
         }
@@ -55,10 +55,10 @@ class UrlTextTest {
     void encodingIsGos() {
         assertThat(PercentEncoding.path("/a b/ü?=&;%")).isEqualTo("/a%20b/%C3%BC%3F=&;%25");
         assertThat(PercentEncoding.query("a b/ü=&-_.~")).isEqualTo("a+b%2F%C3%BC%3D%26-_.~");
-        assertThat(UrlText.decodeQuery("a+b%20%2Bc")).isEqualTo("a b +c");
-        assertThat(UrlText.decodePath("/a+b%20")).isEqualTo("/a+b ");
-        assertThat(UrlText.decodePath("/%e")).isNull();
-        assertThat(UrlText.decodePath("/%C3")).isNull();
+        assertThat(UrlCodec.decodeQuery("a+b%20%2Bc")).isEqualTo("a b +c");
+        assertThat(UrlCodec.decodePath("/a+b%20")).isEqualTo("/a+b ");
+        assertThat(UrlCodec.decodePath("/%e")).isNull();
+        assertThat(UrlCodec.decodePath("/%C3")).isNull();
     }
 
     @Test

@@ -13,7 +13,7 @@ import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.json.Json;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
@@ -38,7 +38,7 @@ public final class FakeServers implements ServerClient {
     private long index = 1;
 
     @Override
-    public synchronized Answer write(String method, Object request) {
+    public synchronized ApiResponse write(String method, Object request) {
         if (!up) {
             throw ApiException.noLeader();
         }
@@ -50,7 +50,7 @@ public final class FakeServers implements ServerClient {
         }
         index++;
         notifyAll();
-        return Answer.json(Json.write(true));
+        return ApiResponse.json(Json.write(true));
     }
 
     private void register(CatalogRegistration r) {
@@ -113,7 +113,7 @@ public final class FakeServers implements ServerClient {
     }
 
     @Override
-    public synchronized Answer read(ServerRequest request) throws InterruptedException {
+    public synchronized ApiResponse read(ServerRequest request) throws InterruptedException {
         while (up && request.minIndex() >= index) {
             wait();
         }
@@ -133,7 +133,7 @@ public final class FakeServers implements ServerClient {
         return comparisons;
     }
 
-    private synchronized Answer answer(ServerRequest request) {
+    private synchronized ApiResponse answer(ServerRequest request) {
         if (request.method().equals("GET /v1/catalog/node-services/") && request.minIndex() == 0) {
             comparisons++;
         }
@@ -148,7 +148,7 @@ public final class FakeServers implements ServerClient {
                             row == null ? List.of() : List.copyOf(row.checks.values());
                     default -> throw new IllegalArgumentException(request.method());
                 };
-        return Answer.json(Json.write(body)).withIndex(index);
+        return ApiResponse.json(Json.write(body)).withIndex(index);
     }
 
     @Override

@@ -14,7 +14,7 @@ import registry.agent.check.Checks;
 import registry.agent.config.ServiceDefinition;
 import registry.api.json.Json;
 import registry.server.storage.NodeStore;
-import registry.server.storage.RowCopies;
+import registry.server.storage.RowBackups;
 
 class LocalStoreTest {
     @TempDir Path dir;
@@ -76,7 +76,7 @@ class LocalStoreTest {
         LocalStore.Changes changes = store.changes();
         changes.deleteService("gone");
         store.sync(changes.submit());
-        List<RowCopies.Row> copies = new RowCopies(dir).read();
+        List<RowBackups.Row> copies = new RowBackups(dir).read();
         assertThat(LocalStore.nodeId(copies)).isEqualTo(id);
         try (NodeStore fresh = NodeStore.open(other)) {
             copies.forEach(row -> fresh.put(row.family(), row.key(), row.value(), false));

@@ -30,11 +30,11 @@ import registry.api.ApiException;
 import registry.api.CatalogDeregistration;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
-import registry.server.Server;
-import registry.server.config.AclConfig;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.Server;
+import registry.server.config.AclConfig;
 
 /** Local state and a server in one process over one database, as in an agent of a single node. */
 class RealServerTest {
@@ -150,7 +150,7 @@ class RealServerTest {
         return "";
     }
 
-    private Answer ask(String method) throws InterruptedException {
+    private ApiResponse ask(String method) throws InterruptedException {
         return server.read(ServerRequest.now(method, "n1", Map.of()));
     }
 }

@@ -21,7 +21,7 @@ class AgentLogTest {
     void loggersAreNamedAsConsulNamesItsSubsystems() {
         assertThat(AgentLog.subsystem("registry.agent.Agent")).isEqualTo("agent");
         assertThat(AgentLog.subsystem("registry.agent.http.HttpApi")).isEqualTo("agent.http");
-        assertThat(AgentLog.subsystem("registry.server.raft.Snapshots"))
+        assertThat(AgentLog.subsystem("registry.server.raft.RaftSnapshotStore"))
                 .isEqualTo("agent.server.raft");
     }
 }

@@ -20,7 +20,7 @@ import registry.agent.config.AgentConfig.Telemetry;
 import registry.agent.metrics.Metrics.Finished;
 import registry.api.ApiException;
 import registry.common.net.HostPort;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
@@ -68,7 +68,7 @@ class MetricsTest {
             }
             millis.addAndGet(10_000);
 
-            try (var sender = new MetricsSender(metrics, telemetry)) {
+            try (var sender = new StatsdReporter(metrics, telemetry)) {
                 sender.send();
             }
             try (var connection = statsite.accept()) {
@@ -231,7 +231,7 @@ class MetricsTest {
     @Test
     void writesAreMeasuredUnderConsulsNames() throws InterruptedException {
         Metrics metrics = metrics(plain());
-        var metered = new MeteredServers(new NoServers(), metrics, false);
+        var metered = new MeteredServerClient(new NoServers(), metrics, false);
         metered.read(DESTROY);
         metered.read(ServerRequest.now("PUT /v1/kv/", "k", Map.of()).with(new byte[0]));
         assertThat(metrics.finished().samples())
@@ -245,10 +245,10 @@ class MetricsTest {
                 metrics(
                         new Telemetry(
                                 Duration.ofSeconds(60), "", "consul", true, MetricsTargets.NONE));
-        var answering = new MeteredServers(new NoServers(), metrics, true);
+        var answering = new MeteredServerClient(new NoServers(), metrics, true);
         answering.read(DESTROY);
         for (ApiException error : List.of(ApiException.noLeader(), ApiException.notFound("x"))) {
-            var failing = new MeteredServers(new Failing(error), metrics, true);
+            var failing = new MeteredServerClient(new Failing(error), metrics, true);
             assertThatThrownBy(() -> failing.read(DESTROY)).isSameAs(error);
             ServerRequest read = ServerRequest.now("GET /v1/catalog/nodes", "", Map.of());
             assertThatThrownBy(() -> failing.read(read)).isSameAs(error);
@@ -265,7 +265,7 @@ class MetricsTest {
         }
 
         @Override
-        public Answer read(ServerRequest request) {
+        public ApiResponse read(ServerRequest request) {
             throw error;
         }
     }
@@ -273,8 +273,8 @@ class MetricsTest {
     /** Says yes to every call. */
     private static class NoServers implements ServerClient {
         @Override
-        public Answer read(ServerRequest request) {
-            return Answer.json("true".getBytes(UTF_8));
+        public ApiResponse read(ServerRequest request) {
+            return ApiResponse.json("true".getBytes(UTF_8));
         }
     }
 }

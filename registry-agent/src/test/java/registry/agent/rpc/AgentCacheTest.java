@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
 
 class AgentCacheTest {
@@ -23,13 +23,13 @@ class AgentCacheTest {
     private final AgentCache kept = new AgentCache();
     private InetAddress client;
 
-    private Answer read(ServerRequest wanted) {
-        Answer known = kept.find(wanted);
+    private ApiResponse read(ServerRequest wanted) {
+        ApiResponse known = kept.find(wanted);
         if (known != null) {
             return known;
         }
         try {
-            Answer reply = site.read(wanted);
+            ApiResponse reply = site.read(wanted);
             kept.keep(client, site, wanted, reply);
             return reply;
         } catch (InterruptedException e) {
@@ -44,7 +44,7 @@ class AgentCacheTest {
     @Test
     void anAnswerFollowsItsChangesAndStaysWhileNobodyCanBeAsked() {
         site.set("[a]");
-        Answer first = read(WEB);
+        ApiResponse first = read(WEB);
         var blocked =
                 CompletableFuture.supplyAsync(
                         () -> read(WEB.waiting(first.index(), Duration.ofMinutes(1))));
@@ -66,12 +66,12 @@ class AgentCacheTest {
 
     @Test
     void ageIncludesAgeAtServerAndTimeInCache() throws InterruptedException {
-        Answer first = site.read(WEB);
+        ApiResponse first = site.read(WEB);
         kept.keep(
                 client,
                 site,
                 WEB,
-                first.with(new Answer.Known(false, first.index(), true, 60_000)));
+                first.with(new ApiResponse.QueryMeta(false, first.index(), true, 60_000)));
         await().until(() -> read(WEB).lastContactMillis() > 60_000);
 
         kept.keep(client, site, WEB, site.read(WEB));

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import registry.agent.rpc.ClusterSelector.Selection;
 import registry.server.autopilot.ServerIdentity;
 import registry.server.autopilot.ServerMonitor.Response;
-import registry.server.leader.Members;
+import registry.server.leader.MembershipView;
 import registry.server.raft.Predecessor;
 
 /** Runs the selector against a set of responding servers, with a clock in seconds. */
@@ -28,7 +28,7 @@ class ClusterSelectorTest {
     private long seconds;
 
     private static ServerIdentity server(String name, String cluster, Predecessor... predecessors) {
-        var facts = new TreeMap<>(Map.of("raft_id", name, Members.CLUSTER_ID, cluster));
+        var facts = new TreeMap<>(Map.of("raft_id", name, MembershipView.CLUSTER_ID, cluster));
         return new ServerIdentity(
                 "dc1",
                 name,
@@ -40,14 +40,14 @@ class ClusterSelectorTest {
                 List.of("s1", "s2"));
     }
 
-    private static Members.Peer member(ServerIdentity server) {
-        return new Members.Peer(
+    private static MembershipView.Peer member(ServerIdentity server) {
+        return new MembershipView.Peer(
                 server.nodeId(),
                 server.name(),
                 "10.0.0.1",
                 true,
                 8300,
-                Members.State.ALIVE,
+                MembershipView.State.ALIVE,
                 new TreeMap<>(),
                 server.facts());
     }

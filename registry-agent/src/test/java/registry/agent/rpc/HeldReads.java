@@ -7,25 +7,25 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
 import registry.api.ApiException;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
 /** Reads that wait in a server until a test answers them. */
 final class HeldReads {
-    private final List<CompletableFuture<Answer>> held = new CopyOnWriteArrayList<>();
+    private final List<CompletableFuture<ApiResponse>> held = new CopyOnWriteArrayList<>();
     private final AtomicInteger dropped = new AtomicInteger();
 
     /** Begins a read on a thread of its own. */
-    static FutureTask<Answer> begin(ServerClient servers, ServerRequest request) {
+    static FutureTask<ApiResponse> begin(ServerClient servers, ServerRequest request) {
         var task = new FutureTask<>(() -> servers.read(request));
         Thread.startVirtualThread(task);
         return task;
     }
 
     /** What a server's read returns. */
-    Answer hold() throws InterruptedException {
-        var answer = new CompletableFuture<Answer>();
+    ApiResponse hold() throws InterruptedException {
+        var answer = new CompletableFuture<ApiResponse>();
         held.add(answer);
         try {
             return answer.get();
@@ -39,7 +39,7 @@ final class HeldReads {
         }
     }
 
-    void answer(Answer reply) {
+    void answer(ApiResponse reply) {
         held.forEach(answer -> answer.complete(reply));
     }
 

@@ -29,23 +29,23 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.api.ApiException;
 import registry.api.json.Json;
-import registry.rpc.CurrentWrite;
-import registry.rpc.RequestId;
-import registry.rpc.encryption.Admission.Role;
-import registry.server.leader.Members;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
-import registry.rpc.Content;
 import registry.rpc.Datacenters;
 import registry.rpc.Freshness;
 import registry.rpc.RemoteServer;
-import registry.server.rpc.RpcService;
+import registry.rpc.RequestId;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
-import registry.server.rpc.ServerRpc;
+import registry.rpc.StreamingBody;
+import registry.rpc.WriteContext;
+import registry.rpc.encryption.Admission.Role;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
+import registry.server.leader.MembershipView;
+import registry.server.rpc.LeaderForwarder;
+import registry.server.rpc.RpcServer;
 
 @Execution(ExecutionMode.CONCURRENT)
 class RpcClientTest {
@@ -58,7 +58,7 @@ class RpcClientTest {
     private final Gossip gossip = new Gossip();
 
     /** Members by hand. */
-    private static final class Gossip implements Members {
+    private static final class Gossip implements MembershipView {
         final List<Peer> peers = new CopyOnWriteArrayList<>();
         final List<Runnable> listeners = new CopyOnWriteArrayList<>();
         volatile boolean joining;
@@ -101,7 +101,7 @@ class RpcClientTest {
     private final class Holder implements ServerClient, AutoCloseable {
         final String name;
         final Transport hub = new Transport(() -> "", null);
-        final ServerRpc rpc;
+        final LeaderForwarder rpc;
         final String address;
         final int port;
         final HeldReads held = new HeldReads();
@@ -109,7 +109,7 @@ class RpcClientTest {
         final List<RequestId> ids = new CopyOnWriteArrayList<>();
         volatile boolean dies;
         volatile Freshness freshness;
-        volatile Content content;
+        volatile StreamingBody content;
 
         Holder(String name) throws IOException {
             this(name, Freshness.CURRENT);
@@ -121,30 +121,30 @@ class RpcClientTest {
             InetSocketAddress at = hub.listen(new InetSocketAddress("127.0.0.1", 0));
             this.port = at.getPort();
             this.address = "127.0.0.1:" + port;
-            this.rpc = new ServerRpc(this, hub, name, address, Datacenters.NONE);
+            this.rpc = new LeaderForwarder(this, hub, name, address, Datacenters.NONE);
             hub.serve(rpc.service());
             opened.add(this);
-            gossip.put(name, port, Members.State.ALIVE);
+            gossip.put(name, port, MembershipView.State.ALIVE);
         }
 
         @Override
-        public Answer read(ServerRequest request) throws InterruptedException {
+        public ApiResponse read(ServerRequest request) throws InterruptedException {
             if (request.isWrite()) {
-                ids.add(CurrentWrite.id());
+                ids.add(WriteContext.id());
                 if (dies) {
                     close();
                     throw new ApiException(ApiException.Kind.INTERNAL, "gone");
                 }
-                return Answer.json("true".getBytes(UTF_8));
+                return ApiResponse.json("true".getBytes(UTF_8));
             }
             return request.minIndex() == 0 ? reply(5) : held.hold();
         }
 
-        Answer reply(long index) {
+        ApiResponse reply(long index) {
             if (content != null) {
-                return Answer.json(new byte[0]).withContent(content).withIndex(index);
+                return ApiResponse.json(new byte[0]).withContent(content).withIndex(index);
             }
-            return Answer.json(name.getBytes(UTF_8)).withIndex(index);
+            return ApiResponse.json(name.getBytes(UTF_8)).withIndex(index);
         }
 
         @Override
@@ -203,7 +203,7 @@ class RpcClientTest {
                 .waiting(index, Duration.ofMinutes(1));
     }
 
-    private static String from(Future<Answer> answer) throws Exception {
+    private static String from(Future<ApiResponse> answer) throws Exception {
         return new String(answer.get(10, TimeUnit.SECONDS).body(), UTF_8);
     }
 
@@ -217,7 +217,7 @@ class RpcClientTest {
     void whatIsAskedWhileThisNodeJoinsWaitsForAServer() throws Exception {
         gossip.joining = true;
         RpcClient client = client();
-        Future<Answer> answer = HeldReads.begin(client, held(0));
+        Future<ApiResponse> answer = HeldReads.begin(client, held(0));
         assertThat(answer.isDone()).isFalse();
         var s1 = new Holder("s1");
         s1.leader = s1.address;
@@ -234,7 +234,7 @@ class RpcClientTest {
         // The first server to answer may be the other one.
         await().until(() ->
                 client.leader().equals(s2.address) && client.peers().contains(s2.address));
-        Future<Answer> answer = HeldReads.begin(client, held(0));
+        Future<ApiResponse> answer = HeldReads.begin(client, held(0));
         assertThat(from(answer)).isEqualTo("s2");
         assertThat(client.write("PUT /v1/catalog/deregister", "").found()).isTrue();
     }
@@ -247,7 +247,7 @@ class RpcClientTest {
         s2.leader = s1.address;
         RpcClient client = client();
         await().until(() -> client.leader().equals(s1.address));
-        Future<Answer> answer = HeldReads.begin(client, held(5));
+        Future<ApiResponse> answer = HeldReads.begin(client, held(5));
         await().until(() -> s1.held.size() == 1);
         s2.leader = s2.address;
         long killed = System.nanoTime();
@@ -264,7 +264,7 @@ class RpcClientTest {
         s1.leader = s1.address;
         RpcClient client = client();
         await().until(() -> client.peers().contains(s1.address));
-        Future<Answer> blocked = HeldReads.begin(client, held(5).with(Consistency.STALE));
+        Future<ApiResponse> blocked = HeldReads.begin(client, held(5).with(Consistency.STALE));
         await().until(() -> s1.held.size() == 1);
         var s2 = new Holder("s2");
         s2.leader = s2.address;
@@ -282,7 +282,7 @@ class RpcClientTest {
         var s1 = new Holder("s1", Freshness.LAGGING);
         RpcClient client = client();
         await().until(() -> client.peers().contains(s1.address));
-        Future<Answer> blocked = HeldReads.begin(client, held(5).with(Consistency.STALE));
+        Future<ApiResponse> blocked = HeldReads.begin(client, held(5).with(Consistency.STALE));
         await().until(() -> s1.held.size() == 1);
         var s2 = new Holder("s2", Freshness.LAGGING);
         s2.leader = s2.address;
@@ -320,12 +320,12 @@ class RpcClientTest {
                     out.write(block);
                     throw new IOException("its state is too old");
                 };
-        Content cut = streamed(client);
+        StreamingBody cut = streamed(client);
         assertThatThrownBy(() -> cut.writeTo(OutputStream.nullOutputStream()))
                 .hasMessageContaining("its state is too old");
     }
 
-    private static Content streamed(RpcClient client) throws InterruptedException {
+    private static StreamingBody streamed(RpcClient client) throws InterruptedException {
         return client.read(held(0).streamed(true)).content();
     }
 
@@ -335,7 +335,7 @@ class RpcClientTest {
         s1.leader = s1.address;
         RpcClient client = client();
         await().until(() -> client.leader().equals(s1.address));
-        Future<Answer> answer = HeldReads.begin(client, held(5));
+        Future<ApiResponse> answer = HeldReads.begin(client, held(5));
         await().until(() -> s1.held.size() == 1);
         answer.cancel(true);
         await().until(() -> s1.held.dropped() == 1);
@@ -347,9 +347,9 @@ class RpcClientTest {
         s1.leader = s1.address;
         RpcClient client = client();
         await().until(() -> client.leader().equals(s1.address));
-        Future<Answer> answer = HeldReads.begin(client, held(5));
+        Future<ApiResponse> answer = HeldReads.begin(client, held(5));
         await().until(() -> s1.held.size() == 1);
-        gossip.put("s1", s1.port, Members.State.FAILED);
+        gossip.put("s1", s1.port, MembershipView.State.FAILED);
         assertThat(client.write("PUT /v1/catalog/deregister", "").found()).isTrue();
         s1.held.answer(s1.reply(6));
         assertThat(from(answer)).isEqualTo("s1");
@@ -384,7 +384,7 @@ class RpcClientTest {
         opened.add(transport);
         transport.serve(
                 new Protocol(
-                        RpcService.SERVICE,
+                        RpcServer.SERVICE,
                         name,
                         requests,
                         1 << 20,
@@ -392,7 +392,7 @@ class RpcClientTest {
                         Thread.ofVirtual().factory(),
                         Role.CLIENT));
         int port = transport.listen(new InetSocketAddress("127.0.0.1", 0)).getPort();
-        gossip.put(name, port, Members.State.ALIVE);
+        gossip.put(name, port, MembershipView.State.ALIVE);
         return "127.0.0.1:" + port;
     }
 
@@ -402,7 +402,7 @@ class RpcClientTest {
         s2.leader = frozen("s1");
         RpcClient client = client();
         await().until(() -> client.leader().equals(s2.leader));
-        Future<Answer> answer = HeldReads.begin(client, held(5));
+        Future<ApiResponse> answer = HeldReads.begin(client, held(5));
         long asked = System.nanoTime();
         s2.leader = s2.address;
         assertThat(client.write("PUT /v1/catalog/deregister", "").found()).isTrue();

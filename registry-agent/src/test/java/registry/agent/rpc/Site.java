@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import registry.api.ApiException;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
@@ -37,7 +37,7 @@ final class Site implements ServerClient {
     }
 
     @Override
-    public synchronized Answer read(ServerRequest request) throws InterruptedException {
+    public synchronized ApiResponse read(ServerRequest request) throws InterruptedException {
         held++;
         try {
             while (!away && request.minIndex() >= index) {
@@ -50,7 +50,8 @@ final class Site implements ServerClient {
             held--;
         }
         String answer = request.method().equals(ServerRequest.ACL_GRANT) ? grant : instances;
-        return Answer.json(answer.getBytes(UTF_8)).with(new Answer.Known(true, index, true, 0));
+        return ApiResponse.json(answer.getBytes(UTF_8))
+                .with(new ApiResponse.QueryMeta(true, index, true, 0));
     }
 
     @Override

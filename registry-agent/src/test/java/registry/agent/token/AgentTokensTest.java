@@ -15,26 +15,26 @@ final class AgentTokensTest {
 
     @Test
     void tokenSetOverHttpSurvivesARestartAndOnlyItsOwnerReadsIt() throws IOException {
-        Map<TokenUse, String> configured = Map.of(TokenUse.AGENT, "file");
-        new AgentTokens(dir, configured).set(TokenUse.AGENT, "http");
+        Map<AgentTokenType, String> configured = Map.of(AgentTokenType.AGENT, "file");
+        new AgentTokens(dir, configured).set(AgentTokenType.AGENT, "http");
 
         var restarted = new AgentTokens(dir, configured);
 
-        assertThat(restarted.secret(TokenUse.AGENT)).isEqualTo("http");
+        assertThat(restarted.secret(AgentTokenType.AGENT)).isEqualTo("http");
         assertThat(Files.getPosixFilePermissions(dir.resolve("acl-tokens.json")))
                 .isEqualTo(PosixFilePermissions.fromString("rw-------"));
 
-        restarted.set(TokenUse.AGENT, "");
-        assertThat(new AgentTokens(dir, configured).secret(TokenUse.AGENT)).isEqualTo("file");
+        restarted.set(AgentTokenType.AGENT, "");
+        assertThat(new AgentTokens(dir, configured).secret(AgentTokenType.AGENT)).isEqualTo("file");
     }
 
     @Test
     void defaultTokenStandsInForDnsAndOneOfItsOwnForTheNode() throws IOException {
-        var tokens = new AgentTokens(dir, Map.of(TokenUse.DEFAULT, "d"));
+        var tokens = new AgentTokens(dir, Map.of(AgentTokenType.DEFAULT, "d"));
 
-        assertThat(tokens.secret(TokenUse.AGENT)).hasSize(36);
-        assertThat(tokens.secret(TokenUse.DNS)).isEqualTo("d");
-        assertThat(tokens.secret(TokenUse.AGENT_RECOVERY)).isEmpty();
+        assertThat(tokens.secret(AgentTokenType.AGENT)).hasSize(36);
+        assertThat(tokens.secret(AgentTokenType.DNS)).isEqualTo("d");
+        assertThat(tokens.secret(AgentTokenType.AGENT_RECOVERY)).isEmpty();
     }
 
     @Test
@@ -53,9 +53,9 @@ final class AgentTokensTest {
                 dir.resolve("acl-tokens.json"),
                 "{\"agent\":\"a\",\"agent_master\":\"m\",\"default\":\"\"}");
 
-        var tokens = new AgentTokens(dir, Map.of(TokenUse.DEFAULT, "d"));
+        var tokens = new AgentTokens(dir, Map.of(AgentTokenType.DEFAULT, "d"));
 
-        assertThat(tokens.secret(TokenUse.AGENT_RECOVERY)).isEqualTo("m");
-        assertThat(tokens.secret(TokenUse.DEFAULT)).isEqualTo("d");
+        assertThat(tokens.secret(AgentTokenType.AGENT_RECOVERY)).isEqualTo("m");
+        assertThat(tokens.secret(AgentTokenType.DEFAULT)).isEqualTo("d");
     }
 }

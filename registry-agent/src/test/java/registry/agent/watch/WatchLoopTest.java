@@ -21,8 +21,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.config.WatchDefinition;
-import registry.common.client.RegistryClient;
 import registry.api.json.Json;
+import registry.common.client.RegistryClient;
 import registry.common.tls.ClientTls;
 
 class WatchLoopTest {
@@ -59,7 +59,7 @@ class WatchLoopTest {
                         watch(json),
                         client,
                         (index, result) -> handled.add(index + " " + result),
-                        new SeenResult(
+                        new WatchState(
                                 watch(json).type(), saved.get("w"), seen -> saved.put("w", seen)),
                         (e, retry) -> {},
                         time -> {

@@ -162,7 +162,7 @@ class WatchRunnerTest {
     void whatAProgramLeavesRunningDoesNotHoldUpTheWatch() throws Exception {
         var output = new ArrayList<String>();
         var handler =
-                new ScriptHandler(
+                new ScriptWatchHandler(
                         List.of("/bin/sh", "-c", "echo done; sleep 20 & echo $! >&2"), output::add);
         var started = System.nanoTime();
         assertThat(handler.handle(1, JsonNodeFactory.instance.objectNode())).isTrue();
@@ -176,7 +176,7 @@ class WatchRunnerTest {
     @Test
     void aProgramThatDoesNotReadItsInputIsFine() throws Exception {
         var big = JsonNodeFactory.instance.objectNode().put("x", "y".repeat(1 << 20));
-        var handler = new ScriptHandler(List.of("/bin/sh", "-c", "exit 0"), text -> {});
+        var handler = new ScriptWatchHandler(List.of("/bin/sh", "-c", "exit 0"), text -> {});
         assertThat(handler.handle(1, big)).isTrue();
     }
 
@@ -184,9 +184,10 @@ class WatchRunnerTest {
     void failuresAreToldInGosWords() {
         var nothing = JsonNodeFactory.instance.objectNode();
         assertThatThrownBy(() ->
-                        new ScriptHandler(List.of("nonexistent-program"), null).handle(1, nothing))
+                        new ScriptWatchHandler(List.of("nonexistent-program"), null)
+                                .handle(1, nothing))
                 .hasMessage("exec: \"nonexistent-program\": executable file not found in $PATH");
-        assertThatThrownBy(() -> new ScriptHandler(List.of("false"), null).handle(1, nothing))
+        assertThatThrownBy(() -> new ScriptWatchHandler(List.of("false"), null).handle(1, nothing))
                 .hasMessage("exit status 1");
     }
 }

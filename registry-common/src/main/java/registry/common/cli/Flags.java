@@ -36,10 +36,10 @@ public final class Flags {
     }
 
     /** The options are wrong; the message says how. */
-    public static final class Misuse extends RuntimeException {
+    public static final class UsageException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
-        private Misuse(String message) {
+        private UsageException(String message) {
             super(message, null, false, false);
         }
     }
@@ -62,7 +62,7 @@ public final class Flags {
      *
      * @param anywhere whether options may also follow arguments
      * @return false when the user asks for help
-     * @throws Misuse with Go's message and the options that there are
+     * @throws UsageException with Go's message and the options that there are
      */
     public boolean parse(List<String> words, boolean anywhere) {
         List<String> before = new ArrayList<>();
@@ -110,16 +110,16 @@ public final class Flags {
         return true;
     }
 
-    private Misuse misuse(String message) {
-        return new Misuse(message + "\nUsage:\n" + help());
+    private UsageException misuse(String message) {
+        return new UsageException(message + "\nUsage:\n" + help());
     }
 
-    private Misuse unknown(String name) {
+    private UsageException unknown(String name) {
         String message = "flag provided but not defined: -" + name;
-        String meant = Nearest.of(name, known.keySet());
+        String meant = SpellingSuggestions.of(name, known.keySet());
         return meant.isEmpty()
                 ? misuse(message)
-                : new Misuse(
+                : new UsageException(
                         "%s\n%s; did you mean -%s?"
                                 .formatted(misuse(message).getMessage(), message, meant));
     }
@@ -178,7 +178,7 @@ public final class Flags {
     /**
      * A duration as Go writes it.
      *
-     * @throws Misuse when it is none, or negative
+     * @throws UsageException when it is none, or negative
      */
     public Duration duration(String name, String absent) {
         String text = get(name, absent);
@@ -189,19 +189,20 @@ public final class Flags {
             }
             return value;
         } catch (IllegalArgumentException e) {
-            throw new Misuse("Invalid -%s \"%s\": %s".formatted(name, text, e.getMessage()));
+            throw new UsageException(
+                    "Invalid -%s \"%s\": %s".formatted(name, text, e.getMessage()));
         }
     }
 
     /**
-     * @throws Misuse when it is no number, or smaller than {@code least}
+     * @throws UsageException when it is no number, or smaller than {@code least}
      */
     public int number(String name, int least, int absent) {
         String text = get(name, Integer.toString(absent));
         if (text.matches("[0-9]{1,9}") && Integer.parseInt(text) >= least) {
             return Integer.parseInt(text);
         }
-        throw new Misuse(
+        throw new UsageException(
                 "Invalid -%s \"%s\": must be a number from %d".formatted(name, text, least));
     }
 
@@ -229,11 +230,12 @@ public final class Flags {
     /**
      * What follows the options; empty when nothing does.
      *
-     * @throws Misuse when there is more than one
+     * @throws UsageException when there is more than one
      */
     public String argument() {
         if (arguments.size() > 1) {
-            throw new Misuse("Too many arguments (expected 1, got %d)".formatted(arguments.size()));
+            throw new UsageException(
+                    "Too many arguments (expected 1, got %d)".formatted(arguments.size()));
         }
         return arguments.isEmpty() ? "" : arguments.getFirst();
     }

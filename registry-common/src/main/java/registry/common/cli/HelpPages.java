@@ -18,7 +18,7 @@ import registry.common.os.TextFiles;
  * @param shared the paragraph of options that commands have in common: {@code @OPTIONS@} of the
  *     page
  */
-public record HelpPages(Class<?> program, Commands commands, String shared) {
+public record HelpPages(Class<?> program, CommandSpecs commands, String shared) {
     private Stream<String> names() {
         return commands.names().stream().filter(name -> !commands.isGroup(name));
     }

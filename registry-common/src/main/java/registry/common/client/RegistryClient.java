@@ -291,7 +291,7 @@ public final class RegistryClient implements AutoCloseable {
     }
 
     private void write(Request request, OutputStream output) throws IOException {
-        var head = new RequestHead(request.method, agent.target(request.target));
+        var head = new Http1RequestEncoder(request.method, agent.target(request.target));
         head.add("Host", agent.authority());
         for (Map.Entry<String, String> line : headers.entrySet()) {
             head.add(line.getKey(), line.getValue());

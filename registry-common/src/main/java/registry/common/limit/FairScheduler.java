@@ -66,7 +66,7 @@ public final class FairScheduler {
     /**
      * Runs a task when it is the client's turn. Does not block.
      *
-     * @param client see {@link ClientNetwork#key}
+     * @param client see {@link ClientKey#key}
      * @param threads starts a virtual thread. If it has been shut down, the task is dropped.
      */
     public void execute(Object client, Executor threads, Runnable task) {
@@ -76,7 +76,7 @@ public final class FairScheduler {
     /**
      * Wakes a parked thread when it is the client's turn. Does not block.
      *
-     * @param client see {@link ClientNetwork#key}
+     * @param client see {@link ClientKey#key}
      * @param wakeUp unparks {@code thread}; must not block or throw
      */
     public void resume(Object client, Thread thread, Runnable wakeUp) {
@@ -84,7 +84,7 @@ public final class FairScheduler {
     }
 
     private void submit(Object client, Task task) {
-        if (admit(ClientNetwork.key(client), task)) {
+        if (admit(ClientKey.key(client), task)) {
             task.start();
         }
     }

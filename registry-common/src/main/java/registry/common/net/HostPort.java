@@ -66,7 +66,7 @@ public record HostPort(String host, int port) {
     }
 
     private static String bare(String host) {
-        String bare = IpText.withoutBrackets(host);
+        String bare = IpAddresses.withoutBrackets(host);
         return bare.isEmpty() ? "localhost" : bare;
     }
 

@@ -203,7 +203,7 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
     private TrustManager[] trustManagers(Trust trust, List<X509Certificate> authorities)
             throws IOException, GeneralSecurityException {
         if (trust == Trust.ANY) {
-            return new TrustManager[] {new AnyPeer()};
+            return new TrustManager[] {new TrustAllManager()};
         }
         KeyStore store = emptyStore();
         for (X509Certificate authority : authorities) {

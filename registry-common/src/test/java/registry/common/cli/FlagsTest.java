@@ -89,7 +89,7 @@ class FlagsTest {
             })
     void misuseIsToldInGosWords(String word, String message) {
         assertThatThrownBy(() -> parse(word))
-                .isInstanceOf(Flags.Misuse.class)
+                .isInstanceOf(Flags.UsageException.class)
                 .hasMessageStartingWith(message + "\nUsage:\n\n  -data-dir=<value>\n");
     }
 

@@ -11,8 +11,8 @@ import java.util.Set;
 import java.util.function.Consumer;
 import registry.common.client.RegistryClient;
 import registry.common.client.UrlQuery;
-import registry.haproxy.config.RendererConfig;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
  * One blocking query per service, each on a virtual thread; its answers go to {@link DesiredState},
@@ -44,7 +44,7 @@ public final class CatalogWatches implements AutoCloseable {
      * Watches exactly the services of {@code config}. The watches of unchanged services keep
      * running, because reading thousands of instances again would delay changes.
      */
-    public synchronized void follow(RendererConfig config) {
+    public synchronized void follow(ControllerConfig config) {
         List<?> settings =
                 Arrays.asList(
                         config.agents(), config.token(), config.agentsTls(), config.waitTime());
@@ -71,7 +71,7 @@ public final class CatalogWatches implements AutoCloseable {
         return clients;
     }
 
-    public static List<RegistryClient> clients(RendererConfig config) {
+    public static List<RegistryClient> clients(ControllerConfig config) {
         return config.agents().stream()
                 .map(agent -> new RegistryClient(agent, config.token(), config.clientTls()))
                 .toList();
@@ -99,7 +99,8 @@ public final class CatalogWatches implements AutoCloseable {
      *
      * @throws IOException when a service can't be read
      */
-    public static DesiredState ask(RendererConfig config) throws IOException, InterruptedException {
+    public static DesiredState ask(ControllerConfig config)
+            throws IOException, InterruptedException {
         DesiredState desired = DesiredState.of(config);
         List<RegistryClient> clients = clients(config);
         for (ServiceConfig service : config.services()) {

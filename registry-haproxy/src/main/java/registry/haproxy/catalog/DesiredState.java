@@ -21,9 +21,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.Json;
 import registry.haproxy.config.AtomicFile;
-import registry.haproxy.config.RendererConfig;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
-import registry.haproxy.config.RendererConfig.Subset;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.config.ControllerConfig.Subset;
 
 /**
  * What HAProxy should serve: the last good answer for each service, under its policy. It is stored
@@ -35,7 +35,7 @@ public final class DesiredState {
 
     private final Path file;
     private final Clock clock;
-    private final Map<String, KnownService> services = new LinkedHashMap<>();
+    private final Map<String, CachedService> services = new LinkedHashMap<>();
 
     /**
      * The outside view of one service.
@@ -52,7 +52,7 @@ public final class DesiredState {
             boolean stale) {}
 
     /** As the companion with this input has it, or had it last. */
-    public static DesiredState of(RendererConfig config) {
+    public static DesiredState of(ControllerConfig config) {
         return new DesiredState(config.dataDir().resolve("last-good.json"), Clock.systemUTC());
     }
 
@@ -70,7 +70,7 @@ public final class DesiredState {
         try {
             JsonNode saved = Json.mapper().readTree(Files.readAllBytes(file));
             for (Map.Entry<String, JsonNode> service : saved.properties()) {
-                services.put(service.getKey(), KnownService.restored(service.getValue()));
+                services.put(service.getKey(), CachedService.restored(service.getValue()));
             }
         } catch (IOException e) {
             LOG.warn(
@@ -87,7 +87,7 @@ public final class DesiredState {
      * @param index of the answer
      */
     public synchronized Set<String> answered(
-            ServiceConfig service, HealthAnswer answer, long index) {
+            ServiceConfig service, HealthResponse answer, long index) {
         Set<String> changed = new LinkedHashSet<>();
         if (Thread.currentThread().isInterrupted()) {
             return changed;
@@ -96,7 +96,7 @@ public final class DesiredState {
         boolean isFirst = asked(service).answered(answer, index, clock.instant());
         // Clients of a service without instances must not reach another at an old address.
         services.forEach((key, empty) -> {
-            for (KnownService other : services.values()) {
+            for (CachedService other : services.values()) {
                 if (empty.yieldTo(other)) {
                     changed.add(key);
                 }
@@ -141,7 +141,7 @@ public final class DesiredState {
 
     /** Returns the last addresses of the service's host names, even if its selectors changed. */
     synchronized Map<String, InetAddress> resolved(String serviceKey) {
-        KnownService known = services.get(serviceKey);
+        CachedService known = services.get(serviceKey);
         return known == null ? Map.of() : known.resolved;
     }
 
@@ -164,7 +164,7 @@ public final class DesiredState {
 
     /** All instances of the service that were listed last, drained or not. */
     public synchronized List<DesiredServer> known(String serviceKey) {
-        KnownService known = services.get(serviceKey);
+        CachedService known = services.get(serviceKey);
         return known == null ? List.of() : known.lastGood();
     }
 
@@ -203,8 +203,8 @@ public final class DesiredState {
     }
 
     /** What is known of the service, kept from now on in the place of another with its key. */
-    private KnownService asked(ServiceConfig service) {
-        KnownService known = known(service);
+    private CachedService asked(ServiceConfig service) {
+        CachedService known = known(service);
         services.put(service.key(), known);
         return known;
     }
@@ -213,8 +213,8 @@ public final class DesiredState {
      * The stored answer to another read with the same key is not used. It stays, for {@code
      * service} may be of an input that was replaced meanwhile.
      */
-    private KnownService known(ServiceConfig service) {
-        KnownService known = services.get(service.key());
+    private CachedService known(ServiceConfig service) {
+        CachedService known = services.get(service.key());
         if (known != null && known.service == service) {
             return known;
         }
@@ -235,7 +235,7 @@ public final class DesiredState {
             question += " split=" + service.split().stream().map(Subset::selectors).toList();
         }
         if (known == null || !known.question.equals(question)) {
-            known = new KnownService(question, false);
+            known = new CachedService(question, false);
         }
         known.service = service;
         return known;

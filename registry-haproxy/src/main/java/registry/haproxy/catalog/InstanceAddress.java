@@ -4,8 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.net.InetAddress;
 import java.util.Map;
 import java.util.regex.Pattern;
-import registry.haproxy.config.Printable;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.config.LogSanitizer;
 
 /**
  * The validated address and port of a registered instance.
@@ -31,11 +31,13 @@ record InstanceAddress(String host, int port) {
             address.resolve(Map.of());
         } else if (!HOSTNAME.matcher(host).matches()) {
             throw new IllegalArgumentException(
-                    "address " + Printable.quoted(host) + " is not an IP address or a host name");
+                    "address "
+                            + LogSanitizer.quoted(host)
+                            + " is not an IP address or a host name");
         } else if (!service.hostnames()) {
             throw new IllegalArgumentException(
                     "address %s is not an IP address; set \"hostnames: true\" to resolve it"
-                            .formatted(Printable.quoted(host)));
+                            .formatted(LogSanitizer.quoted(host)));
         }
         return address;
     }
@@ -48,12 +50,12 @@ record InstanceAddress(String host, int port) {
         JsonNode port = key == null ? instance.path("Port") : instance.path("Meta").path(key);
         if (key != null && port.isMissingNode()) {
             throw new IllegalArgumentException(
-                    "Meta has no key " + Printable.quoted(key) + " (port_from_meta)");
+                    "Meta has no key " + LogSanitizer.quoted(key) + " (port_from_meta)");
         }
         String digits = key == null ? port.toString() : port.asText();
         if (!digits.matches("[1-9][0-9]{0,4}") || Integer.parseInt(digits) > 65535) {
             throw new IllegalArgumentException(
-                    "port " + Printable.of(port.toString()) + " is not between 1 and 65535");
+                    "port " + LogSanitizer.of(port.toString()) + " is not between 1 and 65535");
         }
         return Integer.parseInt(digits);
     }
@@ -72,7 +74,7 @@ record InstanceAddress(String host, int port) {
         InetAddress address = Endpoint.parseAddress(host).orElse(resolved.get(host));
         if (address == null) {
             throw new IllegalArgumentException(
-                    "host name " + Printable.quoted(host) + " has not been resolved");
+                    "host name " + LogSanitizer.quoted(host) + " has not been resolved");
         }
         // With 0.0.0.0, HAProxy would connect to the address that the client connected to.
         if (address.isAnyLocalAddress() || address.isMulticastAddress()) {

@@ -5,7 +5,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
-import registry.haproxy.config.RendererConfig.Subset;
+import registry.haproxy.config.ControllerConfig.Subset;
 
 /**
  * Converts registered weights and the percentages of a {@code split} to HAProxy's server weights,

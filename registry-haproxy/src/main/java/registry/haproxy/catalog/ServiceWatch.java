@@ -17,11 +17,11 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.common.client.RegistryClient;
 import registry.api.json.GoDuration;
 import registry.api.json.Json;
-import registry.haproxy.config.Printable;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.common.client.RegistryClient;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.config.LogSanitizer;
 
 /**
  * Asks for the instances of one service with {@code index} and {@code wait}, again and again, so
@@ -54,7 +54,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private @Nullable Response lastResponse;
 
     /** A response with instances, which is not parsed again when a query times out unchanged. */
-    private record Parsed(long index, int bodyHash, HealthAnswer health) {}
+    private record Parsed(long index, int bodyHash, HealthResponse health) {}
 
     private @Nullable Parsed lastParsed;
     private int agent;
@@ -167,13 +167,13 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             return reported;
         }
         lastParsed = null;
-        List<JsonNode> entries = HealthAnswer.entries(answer.body());
-        HealthAnswer health = HealthAnswer.of(entries, service, resolver.addresses());
+        List<JsonNode> entries = HealthResponse.entries(answer.body());
+        HealthResponse health = HealthResponse.of(entries, service, resolver.addresses());
         List<JsonNode> unfiltered = List.of();
         String all = SELECTION.matcher(path).replaceAll("");
         if (health.members().isEmpty() && health.failing().isEmpty() && !all.equals(path)) {
             // Distinguishes deregistered instances from those that no longer match the selectors.
-            unfiltered = HealthAnswer.entries(client.get(all, IMMEDIATE).body());
+            unfiltered = HealthResponse.entries(client.get(all, IMMEDIATE).body());
         }
         if (health.members().isEmpty()
                 && (answer.header("X-Consul-Results-Filtered-By-ACLs").isPresent()
@@ -187,7 +187,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         if (service.hostnames()) {
             resolveAndPublish(new Response(entries, unfiltered, reported));
         } else {
-            publish(health.among(HealthAnswer.of(unfiltered, service, Map.of())), reported);
+            publish(health.among(HealthResponse.of(unfiltered, service, Map.of())), reported);
             lastParsed = health.members().isEmpty() ? null : new Parsed(reported, bodyHash, health);
         }
         return reported;
@@ -221,7 +221,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             // The resolver is about to drop names that the previous response needs.
             lastResponse = null;
         }
-        resolver.track(HealthAnswer.hostnames(response.entries(), service));
+        resolver.track(HealthResponse.hostnames(response.entries(), service));
         synchronized (this) {
             lastResponse = response;
             republish();
@@ -232,14 +232,14 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private synchronized void republish() {
         if (lastResponse != null) {
             Map<String, InetAddress> resolved = resolver.addresses();
-            HealthAnswer health = HealthAnswer.of(lastResponse.entries(), service, resolved);
-            HealthAnswer all = HealthAnswer.of(lastResponse.unfiltered(), service, resolved);
+            HealthResponse health = HealthResponse.of(lastResponse.entries(), service, resolved);
+            HealthResponse all = HealthResponse.of(lastResponse.unfiltered(), service, resolved);
             desired.setResolved(service, resolved);
             publish(health.among(all), lastResponse.index());
         }
     }
 
-    private void publish(HealthAnswer health, long reported) {
+    private void publish(HealthResponse health, long reported) {
         if (health.members().isEmpty() && !empty) {
             String path = CatalogWatches.path(service);
             LOG.warn("service={} has no healthy instance: {}", service.key(), path);
@@ -280,9 +280,9 @@ final class ServiceWatch implements Runnable, AutoCloseable {
                     "service={} agent={} cannot be asked, keeping what is known: {}",
                     service.key(),
                     client.agent(),
-                    Printable.of(why));
+                    LogSanitizer.of(why));
         }
-        desired.failed(service, client.agent(), Printable.of(why));
+        desired.failed(service, client.agent(), LogSanitizer.of(why));
         // An index from before a failure may be above that of a new cluster. The query would then
         // block until its time has passed.
         index = 0;

@@ -2,7 +2,7 @@ package registry.haproxy.catalog;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.Comparator;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
  * Orders the passing instances of a {@code single_writer} service. The first one is the writer.

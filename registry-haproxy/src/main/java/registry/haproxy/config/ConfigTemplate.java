@@ -39,7 +39,7 @@ public record ConfigTemplate(String text) {
     }
 
     /**
-     * @throws InputException with file and line, when a value cannot be put in
+     * @throws InvalidConfigException with file and line, when a value cannot be put in
      */
     static ConfigTemplate of(String file, String text) {
         List<String> problems = new ArrayList<>();
@@ -75,7 +75,7 @@ public record ConfigTemplate(String text) {
             lines.add(line);
         }
         if (!problems.isEmpty()) {
-            throw new InputException(problems);
+            throw new InvalidConfigException(problems);
         }
         if (!global) {
             int end = sections.lastIndexOf("global") + 1;
@@ -133,11 +133,11 @@ public record ConfigTemplate(String text) {
                 yield word.equals("backend") || section.endsWith(" " + key)
                         ? null
                         : "@servers %s is in \"%s\", and the service's key has to be that name"
-                                .formatted(Printable.of(key), section);
+                                .formatted(LogSanitizer.of(key), section);
             }
             default ->
                     "@"
-                            + Printable.of(word)
+                            + LogSanitizer.of(word)
                             + " is not one of @global, @defaults, @frontends, @backend, @servers";
         };
     }

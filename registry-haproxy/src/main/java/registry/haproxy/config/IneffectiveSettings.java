@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
-import registry.haproxy.config.RendererConfig.HaproxyConfig;
+import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 
 /**
  * Reports settings that are valid on their own but have no effect in combination with others. It
@@ -23,9 +23,9 @@ final class IneffectiveSettings {
 
     private static final String[] HTTP_CHECK_KEYS = {"path", "method", "host", "expect"};
 
-    private final InputFile input;
+    private final ConfigDocument input;
     private final Section root;
-    private final RendererConfig config;
+    private final ControllerConfig config;
 
     /** The directive, {@code backend} or {@code servers}, of each service in the template. */
     private final Map<String, String> places;
@@ -36,7 +36,7 @@ final class IneffectiveSettings {
     /** A mapping of the file and its path for error messages. */
     private record Section(String path, JsonNode values) {
         Section child(String key) {
-            return new Section(InputFile.join(path, key), values.path(key));
+            return new Section(ConfigDocument.join(path, key), values.path(key));
         }
 
         boolean has(String key) {
@@ -61,7 +61,7 @@ final class IneffectiveSettings {
     /**
      * @param given the file without defaults; it must conform to the schema
      */
-    IneffectiveSettings(InputFile input, JsonNode given, RendererConfig config) {
+    IneffectiveSettings(ConfigDocument input, JsonNode given, ControllerConfig config) {
         this.input = input;
         this.root = new Section("", given);
         this.config = config;

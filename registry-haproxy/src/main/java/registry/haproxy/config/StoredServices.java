@@ -6,7 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /** Converts services to and from JSON, with the keys of the configuration file. */
 public final class StoredServices {
@@ -15,18 +15,18 @@ public final class StoredServices {
     /** Reads a file that {@link #write} has written; returns an empty list if it does not exist. */
     public static List<ServiceConfig> read(Path file) throws IOException {
         return Files.exists(file)
-                ? List.of(InputReader.MAPPER.readValue(file.toFile(), ServiceConfig[].class))
+                ? List.of(ConfigReader.MAPPER.readValue(file.toFile(), ServiceConfig[].class))
                 : List.of();
     }
 
     public static void write(Path file, List<ServiceConfig> services) throws IOException {
-        AtomicFile.write(file, InputReader.MAPPER.writeValueAsBytes(services));
+        AtomicFile.write(file, ConfigReader.MAPPER.writeValueAsBytes(services));
     }
 
     /** Returns a copy of a service with the changes that {@code editor} makes to its JSON form. */
     public static ServiceConfig edit(ServiceConfig service, Consumer<ObjectNode> editor) {
-        ObjectNode json = InputReader.MAPPER.valueToTree(service);
+        ObjectNode json = ConfigReader.MAPPER.valueToTree(service);
         editor.accept(json);
-        return InputReader.MAPPER.convertValue(json, ServiceConfig.class);
+        return ConfigReader.MAPPER.convertValue(json, ServiceConfig.class);
     }
 }

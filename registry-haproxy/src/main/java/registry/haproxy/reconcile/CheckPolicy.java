@@ -10,9 +10,9 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.GoDuration;
 import registry.haproxy.config.BackendSection;
-import registry.haproxy.config.RendererConfig.CheckConfig;
-import registry.haproxy.config.RendererConfig.CheckType;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.ControllerConfig.CheckConfig;
+import registry.haproxy.config.ControllerConfig.CheckType;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
  * HAProxy's health check for one backend. Each setting comes from the service's {@code check} key,

@@ -23,9 +23,9 @@ import org.slf4j.LoggerFactory;
 import registry.common.os.DurableFiles;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.config.AtomicFile;
-import registry.haproxy.config.Printable;
-import registry.haproxy.config.RendererConfig;
-import registry.haproxy.config.RendererConfig.HaproxyConfig;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.HaproxyConfig;
+import registry.haproxy.config.LogSanitizer;
 import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.WorkerApi;
 
@@ -93,12 +93,12 @@ public final class ConfigFile {
      * What {@code haproxy -c} has against a configuration made from {@code config}; null when
      * nothing. Changes nothing that is in use.
      */
-    public static @Nullable String refusal(RendererConfig config) throws IOException {
+    public static @Nullable String refusal(ControllerConfig config) throws IOException {
         Map<String, List<Optional<DesiredServer>>> empty = new HashMap<>();
         config.services().forEach(service -> empty.put(service.key(), List.of(Optional.empty())));
         Path folder = Files.createTempDirectory("registry-haproxy");
         try {
-            RendererConfig trial = config.with(folder, config.services(), List.of());
+            ControllerConfig trial = config.with(folder, config.services(), List.of());
             var renderer = new ConfigRenderer(trial);
             renderer.routes().save(config.haproxy().config());
             // A frontend in a template names the file of its routes itself.
@@ -242,7 +242,7 @@ public final class ConfigFile {
         }
         int end = what.indexOf(']');
         int number = Integer.parseInt(what.substring(file.length(), end));
-        return Printable.quoted(text.get(number - 1).strip()) + what.substring(end + 1);
+        return LogSanitizer.quoted(text.get(number - 1).strip()) + what.substring(end + 1);
     }
 
     /** Keeps what HAProxy has loaded, before another text is written. */

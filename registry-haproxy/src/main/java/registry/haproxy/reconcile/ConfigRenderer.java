@@ -21,13 +21,13 @@ import registry.common.util.Sha256;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.config.BackendSection;
 import registry.haproxy.config.ConfigTemplate;
-import registry.haproxy.config.Printable;
-import registry.haproxy.config.RendererConfig;
-import registry.haproxy.config.RendererConfig.BindTls;
-import registry.haproxy.config.RendererConfig.FrontendConfig;
-import registry.haproxy.config.RendererConfig.HaproxyConfig;
-import registry.haproxy.config.RendererConfig.Mode;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.BindTls;
+import registry.haproxy.config.ControllerConfig.FrontendConfig;
+import registry.haproxy.config.ControllerConfig.HaproxyConfig;
+import registry.haproxy.config.ControllerConfig.Mode;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.config.LogSanitizer;
 import registry.haproxy.runtime.AdminSocket;
 import registry.haproxy.runtime.HaproxyVersion;
 
@@ -53,7 +53,7 @@ public final class ConfigRenderer {
     private static final ConfigTemplate WHOLE =
             new ConfigTemplate("\nglobal\n@global\n\ndefaults\n@defaults\n@frontends");
 
-    private final RendererConfig config;
+    private final ControllerConfig config;
     private final Version haproxyVersion;
     private final Map<String, ServiceConfig> services = new LinkedHashMap<>();
     private final RouteMaps routes;
@@ -78,7 +78,7 @@ public final class ConfigRenderer {
     private long version;
 
     /** Writes for the HAProxy that is installed here. */
-    public ConfigRenderer(RendererConfig config) {
+    public ConfigRenderer(ControllerConfig config) {
         this(
                 config,
                 HaproxyVersion.ofProgram(config.haproxy().binary()).orElse(HaproxyVersion.OLDEST));
@@ -87,7 +87,7 @@ public final class ConfigRenderer {
     /**
      * @param haproxyVersion of the HAProxy that will read the file
      */
-    ConfigRenderer(RendererConfig config, Version haproxyVersion) {
+    ConfigRenderer(ControllerConfig config, Version haproxyVersion) {
         this.config = config;
         this.haproxyVersion = haproxyVersion;
         this.routes = RouteMaps.of(config);
@@ -125,7 +125,7 @@ public final class ConfigRenderer {
         return others + render(0, Map.of());
     }
 
-    public RendererConfig config() {
+    public ControllerConfig config() {
         return config;
     }
 
@@ -556,7 +556,7 @@ public final class ConfigRenderer {
             if (text.charAt(at) < ' ' || text.charAt(at) == 127) {
                 throw new IllegalStateException(
                         "control character in a line of the configuration: "
-                                + Printable.quoted(text));
+                                + LogSanitizer.quoted(text));
             }
         }
         out.append("    ").append(text).append('\n');

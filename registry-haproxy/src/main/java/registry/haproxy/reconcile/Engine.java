@@ -23,22 +23,22 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.common.limit.LogRateLimiter;
 import registry.common.os.DurableFiles;
-import registry.common.limit.LogLimit;
-import registry.common.systemd.Notifier;
+import registry.common.systemd.SystemdNotifier;
 import registry.haproxy.catalog.DesiredState;
-import registry.haproxy.config.RendererConfig;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.Certificates;
-import registry.haproxy.runtime.Change;
-import registry.haproxy.runtime.FailedRequests;
+import registry.haproxy.runtime.ErrorRateTracker;
 import registry.haproxy.runtime.HaproxyProcess;
 import registry.haproxy.runtime.HaproxyVersion;
-import registry.haproxy.runtime.Master;
+import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.RuntimeApi.Session;
 import registry.haproxy.runtime.ServerStateParser;
 import registry.haproxy.runtime.Slot;
+import registry.haproxy.runtime.SlotChange;
 import registry.haproxy.runtime.Statistics;
 
 /**
@@ -64,7 +64,7 @@ public final class Engine implements Runnable {
     private final Reloader reloader;
     private final @Nullable HaproxyProcess process;
     private final StatusBoard status;
-    private final Notifier notifier;
+    private final SystemdNotifier notifier;
     private final SlotLayout slotLayout;
     private final OldWorkers oldWorkers;
     private final ConfigUpdater configUpdater;
@@ -72,13 +72,13 @@ public final class Engine implements Runnable {
     private final BackgroundTask saveReport;
 
     /** A flapping instance would produce thousands of lines. */
-    private final LogLimit changeLog = new LogLimit(Duration.ofSeconds(10));
+    private final LogRateLimiter changeLog = new LogRateLimiter(Duration.ofSeconds(10));
 
     private final BlockingQueue<String> changed = new LinkedBlockingQueue<>();
 
     private final Schedule schedule = new Schedule(System::nanoTime);
-    private final FailedRequests failed = new FailedRequests();
-    private volatile RendererConfig config;
+    private final ErrorRateTracker failed = new ErrorRateTracker();
+    private volatile ControllerConfig config;
     private ConfigRenderer renderer;
 
     /** All servers of the last look; empty while HAProxy does not run. */
@@ -109,13 +109,13 @@ public final class Engine implements Runnable {
      * @param process null when the companion does not start HAProxy
      */
     public Engine(
-            RendererConfig config,
+            ControllerConfig config,
             DesiredState desired,
             RuntimeApi worker,
             Reloader reloader,
             @Nullable HaproxyProcess process,
             StatusBoard status,
-            Notifier notifier) {
+            SystemdNotifier notifier) {
         this.config = config;
         this.renderer = new ConfigRenderer(config);
         this.desired = desired;
@@ -136,7 +136,7 @@ public final class Engine implements Runnable {
         changed.add(serviceKey);
     }
 
-    public void replace(RendererConfig next) {
+    public void replace(ControllerConfig next) {
         config = next;
         changed.add("");
     }
@@ -408,7 +408,7 @@ public final class Engine implements Runnable {
     }
 
     private void closeInOldWorkers(Map<String, List<Slot>> actual) {
-        Master master = reloader.master();
+        MasterCli master = reloader.master();
         // The master does not respond while it loads a configuration.
         if (master != null && !reloader.isPending()) {
             try {
@@ -544,9 +544,9 @@ public final class Engine implements Runnable {
         }
     }
 
-    private void apply(Session session, List<Change> changes, List<String> problems)
+    private void apply(Session session, List<SlotChange> changes, List<String> problems)
             throws IOException {
-        for (Change change : changes) {
+        for (SlotChange change : changes) {
             String refusal = change.apply(session);
             if (refusal == null) {
                 status.changed();

@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.catalog.Endpoint;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
-import registry.haproxy.runtime.Master;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi.Session;
 import registry.haproxy.runtime.Slot;
 
@@ -69,7 +69,7 @@ final class OldWorkers {
      * @param now in nanoseconds
      */
     void closeDueConnections(
-            Master master,
+            MasterCli master,
             long worker,
             ConfigRenderer renderer,
             Map<String, List<Slot>> current,
@@ -165,7 +165,8 @@ final class OldWorkers {
     }
 
     /** A worker that does not respond must not keep the connections of the other workers open. */
-    private static void closeInAll(Master master, long worker, Set<Server> due) throws IOException {
+    private static void closeInAll(MasterCli master, long worker, Set<Server> due)
+            throws IOException {
         IOException failure = null;
         for (long pid : master.look().oldExcept(worker)) {
             try {

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import registry.haproxy.catalog.DesiredServer;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.Slot;
 
 /**

@@ -20,16 +20,16 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.UrlQuery;
-import registry.api.json.Json;
 import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.catalog.DesiredState;
-import registry.haproxy.config.InputReader;
-import registry.haproxy.config.Printable;
-import registry.haproxy.config.RendererConfig;
-import registry.haproxy.config.RendererConfig.Route;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.Route;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.config.LogSanitizer;
 
 /**
  * Adds the services that publish themselves to the input, by its rules. Of what is registered only
@@ -55,7 +55,7 @@ public final class PublishedServices implements Runnable {
 
     private final DesiredState desired;
     private final Supplier<List<RegistryClient>> agents;
-    private final Consumer<RendererConfig> changed;
+    private final Consumer<ControllerConfig> changed;
 
     /** Tags by name. Of two services that want one host the first gets it. */
     private final Map<String, Set<String>> listed = new LinkedHashMap<>();
@@ -63,8 +63,8 @@ public final class PublishedServices implements Runnable {
     /** What HAProxy has against services, by their names. */
     private final Map<String, String> refused = new HashMap<>();
 
-    private volatile RendererConfig input;
-    private RendererConfig served;
+    private volatile ControllerConfig input;
+    private ControllerConfig served;
     private int agent;
     private long index;
     private boolean failing;
@@ -77,10 +77,10 @@ public final class PublishedServices implements Runnable {
      * @param changed gets the input with the services that publish themselves
      */
     public PublishedServices(
-            RendererConfig input,
+            ControllerConfig input,
             DesiredState desired,
             Supplier<List<RegistryClient>> agents,
-            Consumer<RendererConfig> changed) {
+            Consumer<ControllerConfig> changed) {
         this.input = input;
         this.desired = desired;
         this.agents = agents;
@@ -102,7 +102,7 @@ public final class PublishedServices implements Runnable {
      *
      * @throws IOException when no agent answers
      */
-    public static RendererConfig ask(RendererConfig input)
+    public static ControllerConfig ask(ControllerConfig input)
             throws IOException, InterruptedException {
         List<RegistryClient> agents = CatalogWatches.clients(input);
         var published = new PublishedServices(input, DesiredState.of(input), () -> agents, _ -> {});
@@ -115,7 +115,7 @@ public final class PublishedServices implements Runnable {
     }
 
     /** Continues with another input, or with one that was read again. */
-    public synchronized void replace(RendererConfig next) {
+    public synchronized void replace(ControllerConfig next) {
         input = next;
         refused.clear();
         serve(accepted());
@@ -152,7 +152,8 @@ public final class PublishedServices implements Runnable {
             return true;
         } catch (IOException | UncheckedIOException e) {
             if (!failing) {
-                LOG.warn("no list of services: {}", Printable.of(String.valueOf(e.getMessage())));
+                LOG.warn(
+                        "no list of services: {}", LogSanitizer.of(String.valueOf(e.getMessage())));
             }
             index = 0;
             agent++;
@@ -217,8 +218,8 @@ public final class PublishedServices implements Runnable {
     }
 
     /** One that HAProxy refuses must not keep the others out. */
-    private RendererConfig accepted() {
-        RendererConfig next = complete(input, listed, refused);
+    private ControllerConfig accepted() {
+        ControllerConfig next = complete(input, listed, refused);
         while (!next.services().equals(input.services()) && noteRefusals(next)) {
             next = complete(input, listed, refused);
         }
@@ -233,7 +234,7 @@ public final class PublishedServices implements Runnable {
     }
 
     /** Has HAProxy judge services; returns whether it refuses some more. */
-    private boolean noteRefusals(RendererConfig next) {
+    private boolean noteRefusals(ControllerConfig next) {
         int before = refused.size();
         String why;
         try {
@@ -250,7 +251,7 @@ public final class PublishedServices implements Runnable {
         return refused.size() > before;
     }
 
-    private void serve(RendererConfig next) {
+    private void serve(ControllerConfig next) {
         next.unpublishedServices().stream()
                 .filter(one -> !served.unpublishedServices().contains(one))
                 .forEach(one -> LOG.warn("not published: {}", one));
@@ -264,8 +265,8 @@ public final class PublishedServices implements Runnable {
      * @param listed tags by name
      * @param refused what HAProxy has against services, by their names
      */
-    public static RendererConfig complete(
-            RendererConfig input, Map<String, Set<String>> listed, Map<String, String> refused) {
+    public static ControllerConfig complete(
+            ControllerConfig input, Map<String, Set<String>> listed, Map<String, String> refused) {
         List<ServiceConfig> services = new ArrayList<>(input.services());
         Set<String> keys = services.stream().map(ServiceConfig::key).collect(Collectors.toSet());
         Map<String, String> owners = new HashMap<>();
@@ -292,7 +293,7 @@ public final class PublishedServices implements Runnable {
                     own(owners, published.getFirst());
                     services.addAll(published);
                 } else if (unpublishedServices.size() < MOST_TOLD) {
-                    unpublishedServices.add(Printable.of(name) + ": " + why);
+                    unpublishedServices.add(LogSanitizer.of(name) + ": " + why);
                 }
             });
         }
@@ -330,6 +331,6 @@ public final class PublishedServices implements Runnable {
         String exactly = "Service.Service == `" + name + "`";
         String own = rule.has("filter") ? "(" + text(rule, "filter") + ") and " : "";
         service.put("filter", own + exactly);
-        return InputReader.services(service.without(List.of("tag", "host", "frontend")), keys);
+        return ConfigReader.services(service.without(List.of("tag", "host", "frontend")), keys);
     }
 }

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.GoDuration;
-import registry.haproxy.config.RendererConfig.HaproxyConfig;
-import registry.haproxy.runtime.Master;
+import registry.haproxy.config.ControllerConfig.HaproxyConfig;
+import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi.Session;
 
 /**
@@ -40,7 +40,7 @@ public final class Reloader {
     private final ConfigFile file;
     private final Path socketFolder;
     private final StateFiles stateFiles;
-    private final @Nullable Master master;
+    private final @Nullable MasterCli master;
     private final LongSupplier nanoTime;
 
     private volatile @Nullable Pending pending;
@@ -66,11 +66,11 @@ public final class Reloader {
     /**
      * @param master null when HAProxy has none; then somebody else has to reload it
      */
-    public Reloader(HaproxyConfig haproxy, @Nullable Master master) {
+    public Reloader(HaproxyConfig haproxy, @Nullable MasterCli master) {
         this(haproxy, master, System::nanoTime);
     }
 
-    Reloader(HaproxyConfig haproxy, @Nullable Master master, LongSupplier nanoTime) {
+    Reloader(HaproxyConfig haproxy, @Nullable MasterCli master, LongSupplier nanoTime) {
         this.file = new ConfigFile(haproxy);
         this.socketFolder = Objects.requireNonNull(haproxy.socket().getParent());
         this.stateFiles = new StateFiles(haproxy);
@@ -79,7 +79,7 @@ public final class Reloader {
         this.lastReload = nanoTime.getAsLong() - APART.toNanos();
     }
 
-    @Nullable Master master() {
+    @Nullable MasterCli master() {
         return master;
     }
 
@@ -186,7 +186,7 @@ public final class Reloader {
     }
 
     private void begin(RenderedConfig config, long loaded) throws IOException {
-        Master.Processes processes = master == null ? null : master.look();
+        MasterCli.Processes processes = master == null ? null : master.look();
         if (processes != null && processes.isReplacing(worker)) {
             return;
         }
@@ -210,7 +210,7 @@ public final class Reloader {
     }
 
     /** Requests a reload, also once more. */
-    private void send(Master to, Pending reload) {
+    private void send(MasterCli to, Pending reload) {
         lastReload = nanoTime.getAsLong();
         Duration patience = PATIENCE;
         try {
@@ -228,8 +228,8 @@ public final class Reloader {
                         reload.tries() + 1);
     }
 
-    private void verify(Master asked, Pending waiting, long loaded) throws IOException {
-        Master.Processes seen = null;
+    private void verify(MasterCli asked, Pending waiting, long loaded) throws IOException {
+        MasterCli.Processes seen = null;
         try {
             seen = asked.look();
         } catch (IOException e) {
@@ -270,7 +270,7 @@ public final class Reloader {
     /**
      * HAProxy 3.2 does not count consecutive failures, but it lists no current worker after one.
      */
-    private static boolean hasFailed(Master.Processes seen, Pending reload, long now) {
+    private static boolean hasFailed(MasterCli.Processes seen, Pending reload, long now) {
         return seen.failed() > reload.failedBefore()
                 || seen.failed() > 0
                         && seen.workers().isEmpty()

@@ -22,12 +22,12 @@ import registry.common.os.DurableFiles;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.config.BackendSection;
 import registry.haproxy.config.ConfigTemplate;
-import registry.haproxy.config.RendererConfig;
-import registry.haproxy.config.RendererConfig.CheckType;
-import registry.haproxy.config.RendererConfig.Mode;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.CheckType;
+import registry.haproxy.config.ControllerConfig.Mode;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.StoredServices;
-import registry.haproxy.runtime.Master;
+import registry.haproxy.runtime.MasterCli;
 
 /**
  * Keeps the backend of a removed or renamed service until it has drained. Old workers still have
@@ -62,13 +62,13 @@ public final class RemovedServices implements Runnable {
     private final Path file;
     private final ConfigFile configFile;
     private final DesiredState desired;
-    private final @Nullable Master master;
-    private final Consumer<RendererConfig> changed;
+    private final @Nullable MasterCli master;
+    private final Consumer<ControllerConfig> changed;
 
     /** When each removed service was first seen as removed in haproxy.cfg, in nanoseconds. */
     private final Map<String, Long> drainingSince = new HashMap<>();
 
-    private RendererConfig configured;
+    private ControllerConfig configured;
     private List<ServiceConfig> served = List.of();
 
     /**
@@ -76,10 +76,10 @@ public final class RemovedServices implements Runnable {
      * @param changed receives each configuration, extended by the services that are draining
      */
     public RemovedServices(
-            RendererConfig config,
+            ControllerConfig config,
             DesiredState desired,
-            @Nullable Master master,
-            Consumer<RendererConfig> changed) {
+            @Nullable MasterCli master,
+            Consumer<ControllerConfig> changed) {
         this.file = config.dataDir().resolve("services.json");
         this.configFile = new ConfigFile(config.haproxy());
         this.configured = config;
@@ -94,7 +94,7 @@ public final class RemovedServices implements Runnable {
     }
 
     /** Switches to a new configuration. Runs {@code haproxy -c} if services are draining. */
-    public synchronized void replace(RendererConfig next) {
+    public synchronized void replace(ControllerConfig next) {
         configured = next;
         Set<String> keys = keys(next.services());
         List<ServiceConfig> removed =
@@ -229,7 +229,7 @@ public final class RemovedServices implements Runnable {
     }
 
     private void serve(List<ServiceConfig> removed) {
-        RendererConfig config = extended(removed);
+        ControllerConfig config = extended(removed);
         served = config.services();
         drainingSince.keySet().retainAll(keys(removed));
         changed.accept(config);
@@ -240,7 +240,7 @@ public final class RemovedServices implements Runnable {
         }
     }
 
-    private RendererConfig extended(List<ServiceConfig> removed) {
+    private ControllerConfig extended(List<ServiceConfig> removed) {
         List<ServiceConfig> services =
                 Stream.concat(configured.services().stream(), removed.stream()).toList();
         return configured.with(configured.dataDir(), services, configured.unpublishedServices());

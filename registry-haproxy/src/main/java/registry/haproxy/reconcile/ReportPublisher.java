@@ -14,10 +14,10 @@ import java.util.List;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.UrlQuery;
-import registry.api.json.Json;
-import registry.haproxy.config.Printable;
+import registry.haproxy.config.LogSanitizer;
 
 /**
  * Keeps the report of {@link StatusBoard} under {@code registry-haproxy/} in the key-value store of
@@ -95,7 +95,7 @@ public final class ReportPublisher implements Runnable {
             }
         }
         if (!failing) {
-            LOG.info("the registry does not take what HAProxy does: {}", Printable.of(why));
+            LOG.info("the registry does not take what HAProxy does: {}", LogSanitizer.of(why));
             failing = true;
         }
         return false;

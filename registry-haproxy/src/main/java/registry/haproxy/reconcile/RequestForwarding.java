@@ -10,7 +10,7 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import registry.haproxy.config.BackendSection;
-import registry.haproxy.config.RendererConfig.Mode;
+import registry.haproxy.config.ControllerConfig.Mode;
 
 /**
  * The directives with which an old worker forwards requests to the current worker.

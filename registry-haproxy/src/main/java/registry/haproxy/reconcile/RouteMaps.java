@@ -10,12 +10,12 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import registry.haproxy.config.AtomicFile;
-import registry.haproxy.config.RendererConfig;
-import registry.haproxy.config.RendererConfig.FrontendConfig;
-import registry.haproxy.config.RendererConfig.Route;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
-import registry.haproxy.runtime.Change;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.FrontendConfig;
+import registry.haproxy.config.ControllerConfig.Route;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.RuntimeApi;
+import registry.haproxy.runtime.SlotChange;
 
 /**
  * Which backend a request of a shared frontend goes to: one map file per frontend, from host and
@@ -28,7 +28,7 @@ import registry.haproxy.runtime.RuntimeApi;
 public record RouteMaps(Map<Path, Map<String, String>> files) {
     private static final Pattern NOTHING = Pattern.compile("");
 
-    public static RouteMaps of(RendererConfig config) {
+    public static RouteMaps of(ControllerConfig config) {
         Map<Path, Map<String, String>> files = new LinkedHashMap<>();
         for (FrontendConfig frontend : config.frontends()) {
             files.put(config.mapFile(frontend.key()), new TreeMap<>());
@@ -61,9 +61,9 @@ public record RouteMaps(Map<Path, Map<String, String>> files) {
      * What brings the running process from its entries to these. An entry for a backend that it
      * does not have yet waits for the reload that brings it.
      */
-    public List<Change> changes(RuntimeApi.Session session, Set<String> backends)
+    public List<SlotChange> changes(RuntimeApi.Session session, Set<String> backends)
             throws IOException {
-        List<Change> changes = new ArrayList<>();
+        List<SlotChange> changes = new ArrayList<>();
         for (var file : files.entrySet()) {
             String reply = session.send("show map " + file.getKey());
             if (reply.startsWith("Unknown map")) {
@@ -95,9 +95,9 @@ public record RouteMaps(Map<Path, Map<String, String>> files) {
         return entries;
     }
 
-    private static Change change(String verb, Path file, String entry) {
-        return new Change(
+    private static SlotChange change(String verb, Path file, String entry) {
+        return new SlotChange(
                 "route " + verb + " " + entry,
-                List.of(new Change.Command(verb + " map " + file + " " + entry, NOTHING)));
+                List.of(new SlotChange.Command(verb + " map " + file + " " + entry, NOTHING)));
     }
 }

@@ -3,9 +3,9 @@ package registry.haproxy.reconcile;
 import java.util.Optional;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
-import registry.haproxy.config.RendererConfig.CheckType;
-import registry.haproxy.config.RendererConfig.ServerTls;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.ControllerConfig.CheckType;
+import registry.haproxy.config.ControllerConfig.ServerTls;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /** What the configuration and the runtime API say of one server. */
 final class ServerLine {

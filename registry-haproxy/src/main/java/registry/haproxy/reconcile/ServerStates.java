@@ -11,10 +11,10 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
-import registry.haproxy.config.RendererConfig.CheckType;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
-import registry.haproxy.runtime.Change;
+import registry.haproxy.config.ControllerConfig.CheckType;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.Slot;
+import registry.haproxy.runtime.SlotChange;
 
 /**
  * The last known check state of each instance, from which HAProxy's server state file is built.
@@ -60,11 +60,11 @@ final class ServerStates {
      * Returns the commands that pass failed checks on to a new worker. Its state file lacks the
      * checks that failed in the previous worker while the configuration was loading.
      */
-    static List<Change> missedFailures(
+    static List<SlotChange> missedFailures(
             ConfigRenderer renderer,
             Map<String, List<Slot>> previous,
             Map<String, List<Slot>> current) {
-        List<Change> changes = new ArrayList<>();
+        List<SlotChange> changes = new ArrayList<>();
         for (ServiceConfig service : renderer.config().services()) {
             if (service.check().type() == CheckType.NONE) {
                 continue;
@@ -77,7 +77,7 @@ final class ServerStates {
                             .collect(Collectors.toSet());
             current.getOrDefault(service.key(), List.of()).stream()
                     .filter(slot -> slot.isUp() && failed.contains(slot.endpoint()))
-                    .forEach(slot -> changes.add(Change.markDown(service.key(), slot)));
+                    .forEach(slot -> changes.add(SlotChange.markDown(service.key(), slot)));
         }
         return changes;
     }

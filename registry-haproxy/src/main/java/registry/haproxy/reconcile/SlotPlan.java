@@ -18,11 +18,11 @@ import java.util.stream.Stream;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.catalog.Endpoint;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.reconcile.CheckPolicy.Admission;
-import registry.haproxy.runtime.Change;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.Slot;
+import registry.haproxy.runtime.SlotChange;
 import registry.haproxy.runtime.Statistics;
 
 /**
@@ -35,9 +35,9 @@ import registry.haproxy.runtime.Statistics;
  */
 public record SlotPlan(
         ServiceConfig service,
-        List<Change> outs,
-        List<Change> ins,
-        List<Change> frees,
+        List<SlotChange> outs,
+        List<SlotChange> ins,
+        List<SlotChange> frees,
         List<DesiredServer> unplaced) {
     // An instance that flaps finds its old slot, needing one command in place of four.
     private static final long LINGER_SECONDS = 2;
@@ -119,8 +119,8 @@ public record SlotPlan(
     /**
      * Outs of all services first: a server that fails requests is worse than one that is missing.
      */
-    public static List<Change> changes(List<SlotPlan> plans) {
-        return Stream.<Function<SlotPlan, List<Change>>>of(
+    public static List<SlotChange> changes(List<SlotPlan> plans) {
+        return Stream.<Function<SlotPlan, List<SlotChange>>>of(
                         SlotPlan::outs, SlotPlan::ins, SlotPlan::frees)
                 .flatMap(part -> plans.stream().map(part).flatMap(List::stream))
                 .toList();
@@ -161,26 +161,26 @@ public record SlotPlan(
         for (Slot slot : slots) {
             DesiredServer member = wanted.get(slot.endpoint());
             if (member != null && slot.equals(homes.get(slot.endpoint()))) {
-                Change change = Change.serve(service.key(), slot, member, waitsForCheck);
+                SlotChange change = SlotChange.serve(service.key(), slot, member, waitsForCheck);
                 boolean isOut = slot.isInService() && !member.takesRequests();
                 if (!change.commands().isEmpty()) {
                     (isOut ? plan.outs : plan.ins).add(change);
                 }
                 if (skipsCheck && slot.isAwaitingCheck() && !member.draining()) {
-                    plan.ins.add(Change.markUp(service.key(), slot));
+                    plan.ins.add(SlotChange.markUp(service.key(), slot));
                 }
             } else if (slot.isInService()) {
-                plan.outs.add(Change.out(service.key(), slot));
+                plan.outs.add(SlotChange.out(service.key(), slot));
                 if (service.singleWriter()) {
-                    plan.outs.add(Change.shutdown(service.key(), slot));
+                    plan.outs.add(SlotChange.shutdown(service.key(), slot));
                 }
             } else if (slot.isUnused() || !isConnected.test(slot)) {
                 idle.add(slot);
             } else if (service.singleWriter()) {
-                plan.outs.add(Change.shutdown(service.key(), slot));
+                plan.outs.add(SlotChange.shutdown(service.key(), slot));
             } else if (slot.sinceChange() > Math.max(LINGER_SECONDS, service.drain().toSeconds())
                     || expired.contains(slot.endpoint())) {
-                plan.frees.add(Change.shutdown(service.key(), slot));
+                plan.frees.add(SlotChange.shutdown(service.key(), slot));
             }
         }
         // Unused ones first, then the one that left first: it is the least likely to come back.
@@ -202,9 +202,10 @@ public record SlotPlan(
                 plan.unplaced.add(member);
             } else if (service.dynamic()) {
                 String name = Slot.name(member, names);
-                plan.ins.add(Change.add(service.key(), name, ++id, member, options, waitsForCheck));
+                plan.ins.add(
+                        SlotChange.add(service.key(), name, ++id, member, options, waitsForCheck));
             } else {
-                plan.ins.add(Change.serve(service.key(), free.remove(), member, waitsForCheck));
+                plan.ins.add(SlotChange.serve(service.key(), free.remove(), member, waitsForCheck));
             }
         }
         free.stream()
@@ -212,8 +213,8 @@ public record SlotPlan(
                 .filter(slot -> service.dynamic() ? canDelete : !slot.isUnused())
                 .map(slot ->
                         service.dynamic()
-                                ? Change.delete(service.key(), slot)
-                                : Change.free(service.key(), slot))
+                                ? SlotChange.delete(service.key(), slot)
+                                : SlotChange.free(service.key(), slot))
                 .forEach(plan.frees::add);
         if (!plan.ins.isEmpty()
                 && !service.singleWriter()

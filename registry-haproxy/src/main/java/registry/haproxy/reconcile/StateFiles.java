@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import registry.common.util.Sha256;
 import registry.haproxy.config.AtomicFile;
-import registry.haproxy.config.RendererConfig.HaproxyConfig;
+import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 
 /**
  * HAProxy's server state files on disk.

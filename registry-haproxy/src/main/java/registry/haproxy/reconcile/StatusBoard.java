@@ -17,9 +17,9 @@ import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.AtomicFile;
-import registry.haproxy.config.RendererConfig;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
-import registry.haproxy.runtime.FailedRequests;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.runtime.ErrorRateTracker;
 import registry.haproxy.runtime.Slot;
 
 /**
@@ -100,10 +100,10 @@ public final class StatusBoard {
      * @param failed as HAProxy counted them last
      */
     boolean update(
-            RendererConfig config,
+            ControllerConfig config,
             DesiredState desired,
             Map<String, List<Slot>> actual,
-            FailedRequests failed,
+            ErrorRateTracker failed,
             Reloader reloader,
             long desiredVersion,
             long loaded,
@@ -159,7 +159,7 @@ public final class StatusBoard {
             ServiceConfig service,
             DesiredState.View view,
             List<Slot> slots,
-            FailedRequests failed) {
+            ErrorRateTracker failed) {
         Map<Endpoint, Slot> serving = new HashMap<>();
         slots.stream()
                 .filter(Slot::isInService)

@@ -11,7 +11,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import registry.common.client.Browsers;
+import registry.common.client.BrowserDetector;
 
 /** {@code /metrics} for Prometheus, over the board's latest state. */
 public final class StatusServer implements AutoCloseable {
@@ -51,7 +51,7 @@ public final class StatusServer implements AutoCloseable {
     /** A page can let a name of its own point here, which has a dot then. */
     private static boolean isReboundPage(Headers headers) {
         String host = String.valueOf(headers.getFirst("Host")).replaceFirst(":[0-9]*$", "");
-        return Browsers.sent(headers::getFirst) && !host.matches("[^.]*|[0-9.]+|\\[.*]");
+        return BrowserDetector.sent(headers::getFirst) && !host.matches("[^.]*|[0-9.]+|\\[.*]");
     }
 
     private record Page(int status, String type, String text) {}

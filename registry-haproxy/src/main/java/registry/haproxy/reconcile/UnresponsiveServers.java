@@ -5,10 +5,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 import registry.haproxy.catalog.DesiredState;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
-import registry.haproxy.runtime.Change;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.RuntimeApi.Session;
 import registry.haproxy.runtime.Slot;
+import registry.haproxy.runtime.SlotChange;
 import registry.haproxy.runtime.Statistics;
 
 /**
@@ -33,20 +33,20 @@ final class UnresponsiveServers {
      * Returns the commands that close the connections to unresponsive servers. They are delayed by
      * {@code timeout connect}, because HAProxy redispatches requests that are still connecting.
      */
-    static List<Change> shutdowns(
+    static List<SlotChange> shutdowns(
             ConfigRenderer renderer,
             DesiredState desired,
             Map<String, List<Slot>> actual,
             Session session) {
         long delaySeconds = renderer.config().haproxy().timeout().connect().toSeconds();
         Predicate<Slot> isConnected = Statistics.isConnected(session);
-        List<Change> changes = new ArrayList<>();
+        List<SlotChange> changes = new ArrayList<>();
         for (ServiceConfig service : renderer.config().services()) {
             for (Slot slot : actual.getOrDefault(service.key(), List.of())) {
                 if (isUnresponsive(renderer, desired, service, slot)
                         && slot.sinceChange() > delaySeconds
                         && isConnected.test(slot)) {
-                    changes.add(Change.shutdown(service.key(), slot));
+                    changes.add(SlotChange.shutdown(service.key(), slot));
                 }
             }
         }

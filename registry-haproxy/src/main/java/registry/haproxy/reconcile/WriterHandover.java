@@ -8,10 +8,10 @@ import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import registry.haproxy.runtime.Change;
-import registry.haproxy.runtime.Master;
+import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi.Session;
 import registry.haproxy.runtime.Slot;
+import registry.haproxy.runtime.SlotChange;
 
 /**
  * Ensures that HAProxy is never connected to two instances of a {@code single_writer} service.
@@ -62,9 +62,9 @@ final class WriterHandover {
      * @param master null if HAProxy has no master socket; old workers cannot be reached then
      * @throws IOException if a worker does not respond, and may therefore still have connections
      */
-    static List<Change> advance(List<SlotPlan> plans, Session current, @Nullable Master master)
-            throws IOException {
-        List<Change> changes = new ArrayList<>();
+    static List<SlotChange> advance(
+            List<SlotPlan> plans, Session current, @Nullable MasterCli master) throws IOException {
+        List<SlotChange> changes = new ArrayList<>();
         for (SlotPlan plan : plans) {
             if (isPending(plan)) {
                 boolean oldWorkersAreDone =
@@ -78,9 +78,9 @@ final class WriterHandover {
     }
 
     /** Returns true if no old worker had a connection left to close. */
-    private static boolean closeInOldWorkers(String backend, Session current, Master master)
+    private static boolean closeInOldWorkers(String backend, Session current, MasterCli master)
             throws IOException {
-        Master.Processes processes = master.look();
+        MasterCli.Processes processes = master.look();
         long currentPid = current.info("Pid");
         boolean done = !processes.isReplacing(currentPid);
         for (long pid : processes.oldExcept(currentPid)) {

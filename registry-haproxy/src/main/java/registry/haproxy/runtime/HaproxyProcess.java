@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.os.HostEnvironment;
-import registry.haproxy.config.RendererConfig.HaproxyConfig;
+import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 
 /**
  * HAProxy as a child process in master-worker mode: started when it does not run, and started again
@@ -35,7 +35,7 @@ public final class HaproxyProcess implements AutoCloseable {
 
     private final HaproxyConfig haproxy;
     private final Path masterSocket;
-    private final Master master;
+    private final MasterCli master;
     private final Redirect output;
     private volatile @Nullable ProcessHandle handle;
     private volatile boolean closed;
@@ -46,7 +46,7 @@ public final class HaproxyProcess implements AutoCloseable {
             throws IOException {
         this.haproxy = haproxy;
         this.masterSocket = masterSocket;
-        this.master = new Master(new UnixRuntimeApi(masterSocket, PATIENCE)::ask);
+        this.master = new MasterCli(new UnixRuntimeApi(masterSocket, PATIENCE)::ask);
         this.output = output;
         Files.createDirectories(masterSocket.getParent());
         Files.createDirectories(haproxy.socket().getParent());

@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
 import registry.haproxy.catalog.Endpoint;
-import registry.haproxy.config.Printable;
+import registry.haproxy.config.LogSanitizer;
 
 /**
  * Parses the output of {@code show servers state}. It runs several times a second on thousands of
@@ -78,13 +78,13 @@ public final class ServerStateParser {
                         backends.computeIfAbsent(text("be_name"), _ -> new ArrayList<>()).add(slot);
                     }
                 } catch (IndexOutOfBoundsException | NumberFormatException e) {
-                    String row = Printable.quoted(reply.substring(start, end));
+                    String row = LogSanitizer.quoted(reply.substring(start, end));
                     throw new IOException("show servers state has " + row, e);
                 }
             }
         }
         if (columns.isEmpty()) {
-            throw new IOException("show servers state answers " + Printable.quoted(reply));
+            throw new IOException("show servers state answers " + LogSanitizer.quoted(reply));
         }
         return backends;
     }

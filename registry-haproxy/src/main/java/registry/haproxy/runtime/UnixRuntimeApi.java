@@ -8,7 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import registry.common.client.UnixSocket;
-import registry.haproxy.config.Printable;
+import registry.haproxy.config.LogSanitizer;
 
 /**
  * The runtime API over its UNIX socket, in prompt mode: only there has every reply a clear end. A
@@ -59,7 +59,7 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
         // ours.
         if (command.chars().anyMatch(c -> c < ' ' || c > 126 || c == ';')) {
             throw new IllegalArgumentException(
-                    "not a single command: " + Printable.quoted(command));
+                    "not a single command: " + LogSanitizer.quoted(command));
         }
         connection.getOutputStream().write((command + "\n").getBytes(StandardCharsets.US_ASCII));
     }
@@ -110,7 +110,7 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
             Reply reply = read(connection, true);
             if (!reply.isPrompted()) {
                 throw new IOException(
-                        "HAProxy closed the connection during " + Printable.quoted(command));
+                        "HAProxy closed the connection during " + LogSanitizer.quoted(command));
             }
             return reply.text("> ".length());
         }

@@ -17,13 +17,13 @@ import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.haproxy.config.InputReader;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 class DesiredStateTest {
     private static final URI AGENT = URI.create("http://127.0.0.1:8500");
-    private static final HealthAnswer NONE =
-            new HealthAnswer(List.of(), Set.of(), Set.of(), Set.of(), List.of());
+    private static final HealthResponse NONE =
+            new HealthResponse(List.of(), Set.of(), Set.of(), Set.of(), List.of());
     @TempDir private Path folder;
     private final HandClock clock = new HandClock();
 
@@ -32,16 +32,16 @@ class DesiredStateTest {
     }
 
     private static ServiceConfig service(String key, String more) {
-        return InputReader.parse(
+        return ConfigReader.parse(
                         Path.of("/in.yaml"),
                         "services:\n  " + key + ":\n    bind: :80\n    " + more)
                 .services()
                 .getFirst();
     }
 
-    private static HealthAnswer answer(int last) {
+    private static HealthResponse answer(int last) {
         var endpoint = new Endpoint(InetAddress.ofLiteral("10.0.0." + last), 80);
-        return new HealthAnswer(
+        return new HealthResponse(
                 List.of(new DesiredServer(endpoint, 3, true, "n1/w" + last)),
                 Set.of(),
                 Set.of(),
@@ -191,11 +191,12 @@ class DesiredStateTest {
                         passing(1).members().getFirst(),
                         passing(2).members().getFirst(),
                         passing(3).members().getFirst());
-        state.answered(service, new HealthAnswer(all, Set.of(), Set.of(), Set.of(), List.of()), 7);
+        state.answered(
+                service, new HealthResponse(all, Set.of(), Set.of(), Set.of(), List.of()), 7);
         clock.now = clock.now.plusSeconds(11);
         state.answered(
                 service,
-                new HealthAnswer(all.subList(0, 2), Set.of(), Set.of(), Set.of(), List.of()),
+                new HealthResponse(all.subList(0, 2), Set.of(), Set.of(), Set.of(), List.of()),
                 7);
         clock.now = clock.now.plusSeconds(11);
         state.answered(service, passing(2), 7);
@@ -207,12 +208,12 @@ class DesiredStateTest {
         assertThat(state.members(service)).contains(passing(4).members());
     }
 
-    private static HealthAnswer failing(int... lasts) {
+    private static HealthResponse failing(int... lasts) {
         Set<Endpoint> failing = new HashSet<>();
         for (int last : lasts) {
             failing.add(passing(last).members().getFirst().endpoint());
         }
-        return new HealthAnswer(List.of(), failing, Set.of(), Set.of(), List.of());
+        return new HealthResponse(List.of(), failing, Set.of(), Set.of(), List.of());
     }
 
     @Test
@@ -299,9 +300,9 @@ class DesiredStateTest {
         assertThat(state.members(service(""))).contains(passing(2).members());
     }
 
-    private static HealthAnswer passing(int last) {
+    private static HealthResponse passing(int last) {
         var endpoint = new Endpoint(InetAddress.ofLiteral("10.0.0." + last), 80);
-        return new HealthAnswer(
+        return new HealthResponse(
                 List.of(new DesiredServer(endpoint, 3, false, "n1/w" + last)),
                 Set.of(),
                 Set.of(),

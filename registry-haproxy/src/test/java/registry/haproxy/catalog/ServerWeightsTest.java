@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
-import registry.haproxy.config.RendererConfig.Subset;
+import registry.haproxy.config.ControllerConfig.Subset;
 
 class ServerWeightsTest {
     private final List<DesiredServer> members = new ArrayList<>();

@@ -24,14 +24,14 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
-import registry.haproxy.config.InputReader;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 class ServiceWatchTest {
     private final List<AutoCloseable> opened = new ArrayList<>();
     private final Queue<String> asked = new ConcurrentLinkedQueue<>();
     private final ServiceConfig service =
-            InputReader.parse(Path.of("/in.yaml"), "services:\n  web: {bind: ':80', tags: [a]}")
+            ConfigReader.parse(Path.of("/in.yaml"), "services:\n  web: {bind: ':80', tags: [a]}")
                     .services()
                     .getFirst();
 

@@ -10,8 +10,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.haproxy.HaproxyMain;
 import registry.haproxy.RealHaproxy;
-import registry.haproxy.RendererMain;
 
 class ConfigTemplateTest {
     @Test
@@ -104,9 +104,9 @@ class ConfigTemplateTest {
                           db: {bind: "127.0.0.1:10097", mode: tcp}
                         """
                                 .formatted(RealHaproxy.binary()));
-        assertThat(RendererMain.execute("check", "-config", input.toString())).isZero();
+        assertThat(HaproxyMain.execute("check", "-config", input.toString())).isZero();
         // A service without a place in the template gets a backend.
         Files.writeString(input, Files.readString(input) + "  more: {bind: ':1'}\n");
-        assertThat(RendererMain.execute("check", "-config", input.toString())).isZero();
+        assertThat(HaproxyMain.execute("check", "-config", input.toString())).isZero();
     }
 }

@@ -33,7 +33,7 @@ class IneffectiveSettingsTest {
     }
 
     private void parse(String text) {
-        InputReader.parse(folder.resolve("in.yaml"), "{" + text + "}");
+        ConfigReader.parse(folder.resolve("in.yaml"), "{" + text + "}");
     }
 
     private void parseService(String keys) {

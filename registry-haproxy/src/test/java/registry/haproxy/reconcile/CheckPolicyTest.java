@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.haproxy.config.BackendSection;
-import registry.haproxy.config.InputReader;
+import registry.haproxy.config.ConfigReader;
 import registry.haproxy.reconcile.CheckPolicy.Admission;
 
 class CheckPolicyTest {
@@ -54,7 +54,7 @@ class CheckPolicyTest {
     private static CheckPolicy policy(String check, String section) {
         String input = "services: {web: {bind: ':80', check: " + check + "}}";
         return CheckPolicy.of(
-                InputReader.parse(Path.of("/in.yaml"), input).services().getFirst(),
+                ConfigReader.parse(Path.of("/in.yaml"), input).services().getFirst(),
                 BackendSection.of(section.replace(";", "\n")),
                 false);
     }

@@ -17,14 +17,14 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.haproxy.RealHaproxy;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
-import registry.haproxy.config.InputReader;
-import registry.haproxy.config.RendererConfig;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig;
 
 class ConfigRendererTest {
     @TempDir private Path folder;
 
-    private RendererConfig config(String services) {
-        return InputReader.parse(
+    private ControllerConfig config(String services) {
+        return ConfigReader.parse(
                 folder.resolve("in.yaml"),
                 "haproxy: {config: haproxy.cfg, binary: \""
                         + RealHaproxy.binary()
@@ -64,7 +64,7 @@ class ConfigRendererTest {
 
     @Test
     void anotherDatacenterStandsBy() {
-        RendererConfig config =
+        ControllerConfig config =
                 config(
                         """
                           web: {bind: ':80', backup: dc2}
@@ -93,7 +93,7 @@ class ConfigRendererTest {
                   near: {service: web, node_meta: {zone: a}, bind: ':10090', backup: all}
                   all: {service: web, bind: ':10091', backup: dc2}
                 """;
-        RendererConfig config = config(services);
+        ControllerConfig config = config(services);
         String text = new ConfigRenderer(config).render(1, Map.of());
         assertThat(text)
                 .containsSubsequence(
@@ -107,7 +107,7 @@ class ConfigRendererTest {
                 "defaults\n  mode http\n  timeout connect 1s\n  timeout client 1s\n  timeout server 1s\n"
                         + "listen near\n  bind :10090\n  @servers near\nbackend all\n  @servers all\n");
         config =
-                InputReader.parse(
+                ConfigReader.parse(
                         folder.resolve("in.yaml"),
                         "haproxy: {config: haproxy.cfg, template: t}\nservices:\n" + services);
         text = new ConfigRenderer(config).render(1, Map.of());
@@ -130,7 +130,7 @@ class ConfigRendererTest {
     /** As two HAProxys have to, whose servers have other numbers. */
     @Test
     void aConsistentHashIsThatOfTheAddress() {
-        RendererConfig config = config("  web: {bind: ':80', backend: [hash-type consistent]}\n");
+        ControllerConfig config = config("  web: {bind: ':80', backend: [hash-type consistent]}\n");
         assertThat(new ConfigRenderer(config, Version.parse("3.0.11")).render(1, one("web")))
                 .contains(" weight 1 hash-key addr-port check ");
         assertThat(new ConfigRenderer(config, Version.parse("2.8.12")).render(1, one("web")))
@@ -155,8 +155,8 @@ class ConfigRendererTest {
                     default-server ssl verify none resolvers consul init-addr none
                     @servers web
                 """);
-        RendererConfig config =
-                InputReader.parse(
+        ControllerConfig config =
+                ConfigReader.parse(
                         folder.resolve("in.yaml"),
                         """
                         haproxy: {template: haproxy.tmpl}
@@ -199,8 +199,8 @@ class ConfigRendererTest {
                     bind :10087
                     @servers http-in
                 """);
-        RendererConfig config =
-                InputReader.parse(
+        ControllerConfig config =
+                ConfigReader.parse(
                         folder.resolve("in.yaml"),
                         """
                         haproxy: {config: haproxy.cfg, template: haproxy.tmpl, socket: /run/a.sock, state_file: /s}
@@ -243,8 +243,8 @@ class ConfigRendererTest {
         Path others = Files.createDirectory(folder.resolve("conf.d"));
         Files.writeString(others.resolve("web.cfg"), "an earlier version");
         Files.writeString(others.resolve("web.cfg.orig"), "not read");
-        RendererConfig config =
-                InputReader.parse(
+        ControllerConfig config =
+                ConfigReader.parse(
                         folder.resolve("in.yaml"),
                         """
                         haproxy:
@@ -266,8 +266,8 @@ class ConfigRendererTest {
     }
 
     private String global(String line) {
-        RendererConfig config =
-                InputReader.parse(
+        ControllerConfig config =
+                ConfigReader.parse(
                         folder.resolve("in.yaml"),
                         "haproxy: {global: [%s]}\nservices: {web: {bind: ':80'}}\n"
                                 .formatted(line));
@@ -279,7 +279,7 @@ class ConfigRendererTest {
      */
     @Test
     void haproxyAcceptsAllOfIt() throws IOException {
-        RendererConfig config =
+        ControllerConfig config =
                 config(
                         """
                           web:
@@ -328,8 +328,8 @@ class ConfigRendererTest {
                         folder.resolve("haproxy"),
                         "#!/bin/sh\necho 'HA-Proxy version 2.2.9-2 2021/02/06'\n[ $1 = -v ]\n");
         assertThat(old.toFile().setExecutable(true)).isTrue();
-        RendererConfig config =
-                InputReader.parse(
+        ControllerConfig config =
+                ConfigReader.parse(
                         folder.resolve("in.yaml"),
                         "haproxy: {binary: %s}\nservices: {web: {bind: ':80'}}\n".formatted(old));
         assertThat(new ConfigFile(config.haproxy()).validate("", folder.resolve("c")))

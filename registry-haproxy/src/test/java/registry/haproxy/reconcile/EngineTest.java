@@ -19,22 +19,22 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.common.systemd.Notifier;
+import registry.common.systemd.SystemdNotifier;
 import registry.haproxy.RealHaproxy;
 import registry.haproxy.RecordingRuntimeApi;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.catalog.Endpoint;
-import registry.haproxy.catalog.HealthAnswer;
-import registry.haproxy.config.InputReader;
-import registry.haproxy.config.RendererConfig;
+import registry.haproxy.catalog.HealthResponse;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.runtime.HaproxyVersion;
 
 class EngineTest {
     @TempDir private Path folder;
     private final RecordingRuntimeApi haproxy = new RecordingRuntimeApi();
     private String template = "";
-    private RendererConfig config;
+    private ControllerConfig config;
     private DesiredState desired;
     private StatusBoard status;
     private Engine engine;
@@ -53,7 +53,7 @@ class EngineTest {
                         new Reloader(config.haproxy(), null),
                         null,
                         status,
-                        new Notifier(Map.of(), 0, warning -> {}));
+                        new SystemdNotifier(Map.of(), 0, warning -> {}));
     }
 
     @AfterEach
@@ -61,7 +61,7 @@ class EngineTest {
         engine.finishWrites();
     }
 
-    private RendererConfig input(String more) {
+    private ControllerConfig input(String more) {
         String text =
                 """
                 data_dir: data
@@ -72,7 +72,7 @@ class EngineTest {
                 %s
                 """
                         .formatted(template, RealHaproxy.binary(), more);
-        return InputReader.parse(folder.resolve("in.yaml"), text);
+        return ConfigReader.parse(folder.resolve("in.yaml"), text);
     }
 
     private void answer(String key, int... lasts) {
@@ -91,7 +91,7 @@ class EngineTest {
                         .findFirst()
                         .orElseThrow();
         desired.answered(
-                service, new HealthAnswer(members, Set.of(), Set.of(), Set.of(), List.of()), 1);
+                service, new HealthResponse(members, Set.of(), Set.of(), Set.of(), List.of()), 1);
     }
 
     @Test
@@ -195,7 +195,7 @@ class EngineTest {
             answer(config.services().get(last - 1).key(), last);
             desired.answered(
                     config.services().get(last - 1),
-                    new HealthAnswer(List.of(), critical, critical, Set.of(), List.of()),
+                    new HealthResponse(List.of(), critical, critical, Set.of(), List.of()),
                     2);
         }
         await().until(() -> {
@@ -263,7 +263,7 @@ class EngineTest {
         }
         desired.answered(
                 config.services().getFirst(),
-                new HealthAnswer(members, Set.of(), Set.of(), Set.of(), List.of()),
+                new HealthResponse(members, Set.of(), Set.of(), Set.of(), List.of()),
                 1);
         answer("b");
         engine.pass(Set.of(), true);

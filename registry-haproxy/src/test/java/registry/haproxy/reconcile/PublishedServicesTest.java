@@ -20,28 +20,28 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.common.client.RegistryClient;
 import registry.api.json.Json;
+import registry.common.client.RegistryClient;
 import registry.haproxy.RealHaproxy;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.catalog.Endpoint;
-import registry.haproxy.catalog.HealthAnswer;
-import registry.haproxy.config.InputReader;
-import registry.haproxy.config.RendererConfig;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.catalog.HealthResponse;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 class PublishedServicesTest {
     @TempDir private Path folder;
     private DesiredState desired;
-    private RendererConfig served;
+    private ControllerConfig served;
     private PublishedServices published;
     private List<RegistryClient> agents = List.of();
 
     @BeforeEach
     void begin() {
         served =
-                InputReader.parse(
+                ConfigReader.parse(
                         folder.resolve("in.yaml"),
                         """
                         data_dir: data
@@ -73,7 +73,7 @@ class PublishedServicesTest {
         var server = new DesiredServer(new Endpoint(InetAddress.ofLiteral("::1"), 1), 1, false, "");
         desired.answered(
                 served.services().getFirst(),
-                new HealthAnswer(List.of(server), Set.of(), Set.of(), Set.of(), List.of()),
+                new HealthResponse(List.of(server), Set.of(), Set.of(), Set.of(), List.of()),
                 1);
         // Lost by the registry, and still served.
         assertThat(list("A")).containsExactly("web:a");
@@ -152,8 +152,8 @@ class PublishedServicesTest {
                 });
         registry.start();
         int port = registry.getAddress().getPort();
-        RendererConfig input =
-                InputReader.parse(
+        ControllerConfig input =
+                ConfigReader.parse(
                         folder.resolve("in.yaml"),
                         """
                         agents: http://127.0.0.1:%d
@@ -170,9 +170,9 @@ class PublishedServicesTest {
         }
     }
 
-    private static RendererConfig complete(Map<String, Set<String>> listed) {
-        RendererConfig input =
-                InputReader.parse(
+    private static ControllerConfig complete(Map<String, Set<String>> listed) {
+        ControllerConfig input =
+                ConfigReader.parse(
                         Path.of("/etc/in.yaml"),
                         """
                         frontends: {web: {bind: ":80"}}
@@ -185,7 +185,7 @@ class PublishedServicesTest {
         return PublishedServices.complete(input, listed, Map.of("bad", "no"));
     }
 
-    private static List<String> keys(RendererConfig config) {
+    private static List<String> keys(ControllerConfig config) {
         return config.services().stream()
                 .map(ServiceConfig::key)
                 .filter(key -> !key.endsWith(":dc2"))
@@ -217,7 +217,7 @@ class PublishedServicesTest {
         }
         listed.put("a", Set.of("static"));
         listed.put("both", Set.of("public", "static"));
-        RendererConfig config = complete(listed);
+        ControllerConfig config = complete(listed);
         assertThat(keys(config)).containsExactly("shop", "web:Blog", "web:a-static", "web:both");
         assertThat(config.unpublishedServices())
                 .containsExactly(
@@ -236,7 +236,7 @@ class PublishedServicesTest {
         for (int number = 0; number < 10_000; number++) {
             listed.put("n" + number, Set.of("static"));
         }
-        RendererConfig config = complete(listed);
+        ControllerConfig config = complete(listed);
         assertThat(keys(config)).hasSize(1 + 1000).contains("web:n999");
         assertThat(config.unpublishedServices())
                 .hasSize(20)

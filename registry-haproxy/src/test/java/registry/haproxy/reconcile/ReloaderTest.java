@@ -12,9 +12,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.haproxy.RealHaproxy;
 import registry.haproxy.RecordingRuntimeApi;
-import registry.haproxy.config.InputReader;
-import registry.haproxy.config.RendererConfig.HaproxyConfig;
-import registry.haproxy.runtime.Master;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig.HaproxyConfig;
+import registry.haproxy.runtime.MasterCli;
 
 class ReloaderTest {
     private static final String TEXT =
@@ -35,7 +35,7 @@ class ReloaderTest {
     void begin() throws IOException {
         Files.createDirectory(folder.resolve("run"));
         HaproxyConfig haproxy =
-                InputReader.parse(
+                ConfigReader.parse(
                                 folder.resolve("in.yaml"),
                                 """
                                 data_dir: data
@@ -44,7 +44,7 @@ class ReloaderTest {
                                 """
                                         .formatted(RealHaproxy.binary()))
                         .haproxy();
-        reloader = new Reloader(haproxy, new Master(this::master), () -> now);
+        reloader = new Reloader(haproxy, new MasterCli(this::master), () -> now);
     }
 
     private String master(String command) throws IOException {

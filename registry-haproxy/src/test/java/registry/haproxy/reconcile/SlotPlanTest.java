@@ -15,11 +15,11 @@ import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
-import registry.haproxy.config.InputReader;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.reconcile.CheckPolicy.Admission;
-import registry.haproxy.runtime.Change;
 import registry.haproxy.runtime.Slot;
+import registry.haproxy.runtime.SlotChange;
 
 class SlotPlanTest {
     private static final ServiceConfig SLOTS = service("");
@@ -27,7 +27,7 @@ class SlotPlanTest {
 
     private static ServiceConfig service(String more) {
         String text = "services:\n  web:\n    bind: :80\n    " + more + "\n";
-        return InputReader.parse(Path.of("/in.yaml"), text).services().getFirst();
+        return ConfigReader.parse(Path.of("/in.yaml"), text).services().getFirst();
     }
 
     private static Endpoint endpoint(int last) {
@@ -77,11 +77,11 @@ class SlotPlanTest {
                 slot -> Set.of(connected).contains(slot.name()));
     }
 
-    private static List<Change> changes(SlotPlan plan) {
+    private static List<SlotChange> changes(SlotPlan plan) {
         return SlotPlan.changes(List.of(plan));
     }
 
-    private static List<String> commands(List<Change> changes) {
+    private static List<String> commands(List<SlotChange> changes) {
         List<String> texts = new ArrayList<>();
         changes.forEach(change -> change.commands().forEach(command -> texts.add(command.text())));
         return texts;

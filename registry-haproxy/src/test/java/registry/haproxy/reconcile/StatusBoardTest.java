@@ -29,21 +29,21 @@ import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.catalog.Endpoint;
-import registry.haproxy.catalog.HealthAnswer;
+import registry.haproxy.catalog.HealthResponse;
 import registry.haproxy.catalog.SkippedInstance;
-import registry.haproxy.config.InputReader;
-import registry.haproxy.config.RendererConfig;
-import registry.haproxy.config.RendererConfig.ServiceConfig;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.Certificates;
-import registry.haproxy.runtime.FailedRequests;
+import registry.haproxy.runtime.ErrorRateTracker;
 import registry.haproxy.runtime.Slot;
 
 class StatusBoardTest {
     @TempDir private Path folder;
-    private final FailedRequests failed = new FailedRequests();
+    private final ErrorRateTracker failed = new ErrorRateTracker();
 
-    private RendererConfig config(int port) {
-        return InputReader.parse(
+    private ControllerConfig config(int port) {
+        return ConfigReader.parse(
                 folder.resolve("in.yaml"),
                 "agents: [http://127.0.0.1:%d]\ndata_dir: data\nservices: {web: {bind: ':80'}}\n"
                         .formatted(port));
@@ -58,14 +58,14 @@ class StatusBoardTest {
                 3, number, "srv" + number, endpoint(last), admin, operational, 1, 9, check, 0);
     }
 
-    private ObjectNode report(RendererConfig config, int members, List<Slot> slots) {
+    private ObjectNode report(ControllerConfig config, int members, List<Slot> slots) {
         var desired = new DesiredState(folder.resolve("last-good.json"), Clock.systemUTC());
         var servers = new ArrayList<DesiredServer>();
         for (int last = 1; last <= members; last++) {
             servers.add(new DesiredServer(endpoint(last), 1, false, "n" + last + "/web"));
         }
         var answer =
-                new HealthAnswer(
+                new HealthResponse(
                         servers,
                         Set.of(),
                         Set.of(),
@@ -199,7 +199,7 @@ class StatusBoardTest {
     @Test
     void itStandsInTheRegistryAndIsHeldAsLongAsTheCompanionRuns() throws Exception {
         try (var store = new Store()) {
-            RendererConfig config = config(store.server.getAddress().getPort());
+            ControllerConfig config = config(store.server.getAddress().getPort());
             String key = "/v1/kv/registry-haproxy/lb1" + config.dataDir();
             var publisher =
                     new ReportPublisher(

@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import javax.crypto.SecretKey;
 import org.jspecify.annotations.Nullable;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 import registry.common.util.LruMap;
 
 /**
@@ -51,11 +51,11 @@ public final class DatagramCipher {
         }
         GossipKey key = ring.primary();
         long count = number.getAndIncrement();
-        byte[] header = Bytes.of(MAGIC, name, key.id(), count);
+        byte[] header = ByteArrays.of(MAGIC, name, key.id(), count);
         byte[] sealed =
                 new Aead(key(ByteBuffer.wrap(name), key))
                         .seal(count, header, plain, 0, plain.length);
-        return Bytes.of(header, sealed);
+        return ByteArrays.of(header, sealed);
     }
 
     /** The plain text; null for what is not authentic, was seen before, or must not be plain. */

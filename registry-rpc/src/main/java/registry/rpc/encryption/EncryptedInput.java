@@ -5,13 +5,13 @@ import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import javax.crypto.SecretKey;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 
 /** Decrypts what {@link EncryptedOutput} wrote; fails at the first byte that is not authentic. */
 final class EncryptedInput extends InputStream {
     private final DataInputStream in;
     private final Aead aead;
-    private ByteArrayInputStream plain = new ByteArrayInputStream(Bytes.NONE);
+    private ByteArrayInputStream plain = new ByteArrayInputStream(ByteArrays.NONE);
     private long number;
 
     EncryptedInput(InputStream in, SecretKey key) {
@@ -45,7 +45,7 @@ final class EncryptedInput extends InputStream {
         }
         byte[] sealed = new byte[length];
         in.readFully(sealed);
-        byte[] opened = aead.open(number++, Bytes.NONE, sealed, 0, length);
+        byte[] opened = aead.open(number++, ByteArrays.NONE, sealed, 0, length);
         if (opened == null) {
             throw new IOException("encrypted frame is not authentic");
         }

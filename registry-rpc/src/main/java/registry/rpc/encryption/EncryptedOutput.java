@@ -4,7 +4,7 @@ import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import javax.crypto.SecretKey;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 
 /**
  * Frames of at most 16 KiB: length, then what {@link Aead} makes of them. They are numbered from 0,
@@ -31,8 +31,8 @@ final class EncryptedOutput extends FilterOutputStream {
     public void write(byte[] bytes, int offset, int length) throws IOException {
         for (int done = 0; done < length; done += MAX_PLAIN) {
             int size = Math.min(MAX_PLAIN, length - done);
-            byte[] sealed = aead.seal(number++, Bytes.NONE, bytes, offset + done, size);
-            out.write(Bytes.of((short) sealed.length, sealed));
+            byte[] sealed = aead.seal(number++, ByteArrays.NONE, bytes, offset + done, size);
+            out.write(ByteArrays.of((short) sealed.length, sealed));
         }
     }
 }

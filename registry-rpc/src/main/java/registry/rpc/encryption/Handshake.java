@@ -15,7 +15,7 @@ import java.util.List;
 import javax.crypto.Mac;
 import javax.crypto.SecretKey;
 import org.jspecify.annotations.Nullable;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 
 /**
  * The handshake in which two agents prove to each other that they have a gossip key.
@@ -67,11 +67,11 @@ public final class Handshake {
      *     or an empty array without TLS
      */
     public record Context(Admission.Port port, byte[] channelBinding) {
-        public static final Context GOSSIP = new Context(Admission.Port.GOSSIP, Bytes.NONE);
-        public static final Context RPC = new Context(Admission.Port.RPC, Bytes.NONE);
+        public static final Context GOSSIP = new Context(Admission.Port.GOSSIP, ByteArrays.NONE);
+        public static final Context RPC = new Context(Admission.Port.RPC, ByteArrays.NONE);
 
         private byte[] salt(byte[] clientNonce, byte[] serverNonce, long[] offeredKeys) {
-            return Bytes.of(
+            return ByteArrays.of(
                     clientNonce,
                     serverNonce,
                     port.name(),
@@ -82,7 +82,7 @@ public final class Handshake {
     }
 
     /** Thrown when the two ends have no key in common. The connection is still usable. */
-    public static final class NoCommonKeyException extends RefusedException {
+    public static final class NoCommonKeyException extends HandshakeRejectedException {
         private static final long serialVersionUID = 1L;
 
         NoCommonKeyException(String reason) {
@@ -96,7 +96,8 @@ public final class Handshake {
      * Runs the client's side of the handshake. Blocks.
      *
      * @param keys the keys to offer, in order of preference
-     * @throws RefusedException if the server has none of the keys or cannot prove that it has one
+     * @throws HandshakeRejectedException if the server has none of the keys or cannot prove that it
+     *     has one
      */
     public static Session dial(
             Context context, List<GossipKey> keys, InputStream rawIn, OutputStream rawOut)
@@ -114,14 +115,14 @@ public final class Handshake {
         }
         int place = in.readUnsignedByte();
         if (place >= keys.size()) {
-            throw new RefusedException("the agent there names no key of this one");
+            throw new HandshakeRejectedException("the agent there names no key of this one");
         }
         GossipKey key = keys.get(place);
         byte[] theirs = bytes(in, NONCE_BYTES);
         byte[] salt = context.salt(mine, theirs, ids);
         if (!MessageDigest.isEqual(
                 bytes(in, MAC_BYTES), mac(key.derive("answer proof", salt), salt))) {
-            throw new RefusedException(
+            throw new HandshakeRejectedException(
                     "the peer did not prove that it has the gossip key; check that the address has the right port number");
         }
         rawOut.write(mac(key.derive("dial proof", salt), salt));
@@ -135,7 +136,7 @@ public final class Handshake {
         switch (reply(new DataInputStream(rawIn))) {
             case PLAIN_IS_FINE -> {}
             case ONLY_SEALED ->
-                    throw new RefusedException(
+                    throw new HandshakeRejectedException(
                             "the agent there encrypts, and this node has no key (encrypt)");
             default -> throw new IOException("no answer of a member");
         }
@@ -145,7 +146,7 @@ public final class Handshake {
      * Runs the server's side of the handshake, after {@link #MAGIC} has been read. Blocks.
      *
      * @return the session, or null if the client only probes the port
-     * @throws RefusedException if the client does not prove that it has an installed key
+     * @throws HandshakeRejectedException if the client does not prove that it has an installed key
      */
     public static @Nullable Session answer(
             Context context, Keyring ring, InputStream rawIn, OutputStream rawOut)
@@ -182,7 +183,7 @@ public final class Handshake {
         byte[] mine = nonce();
         byte[] salt = context.salt(theirs, mine, ids);
         rawOut.write(
-                Bytes.of(
+                ByteArrays.of(
                         (byte) Reply.ACCEPTED.ordinal(),
                         (byte) place,
                         mine,
@@ -193,7 +194,7 @@ public final class Handshake {
             return null; // only a probe
         }
         if (!MessageDigest.isEqual(proof, mac(key.derive("dial proof", salt), salt))) {
-            throw new RefusedException(
+            throw new HandshakeRejectedException(
                     "it does not have the key %s that it names"
                             .formatted(GossipKey.name(key.id())));
         }
@@ -216,11 +217,11 @@ public final class Handshake {
     }
 
     private static byte[] bytes(long[] keyIds) {
-        return Bytes.of(Arrays.stream(keyIds).boxed().toArray());
+        return ByteArrays.of(Arrays.stream(keyIds).boxed().toArray());
     }
 
     private static void greet(OutputStream out, long[] keyIds, byte[] nonce) throws IOException {
-        out.write(Bytes.of(MAGIC, nonce, (byte) keyIds.length, bytes(keyIds)));
+        out.write(ByteArrays.of(MAGIC, nonce, (byte) keyIds.length, bytes(keyIds)));
         out.flush();
     }
 

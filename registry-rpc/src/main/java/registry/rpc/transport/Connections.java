@@ -17,13 +17,13 @@ import org.apache.commons.io.IOUtils;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.common.limit.LogLimit;
+import registry.common.limit.LogRateLimiter;
+import registry.common.os.FileDescriptorLimit;
 import registry.common.util.LruMap;
-import registry.common.os.OpenFiles;
 import registry.rpc.encryption.Admission.Role;
 import registry.rpc.encryption.GossipKey;
+import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
-import registry.rpc.encryption.RefusedException;
 
 /**
  * The connections of this process in both directions, and the sockets whose handshake is not
@@ -34,7 +34,7 @@ final class Connections implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Connections.class);
 
     /** Incoming ones. */
-    static final int MAX = Math.min(4096, OpenFiles.share(3));
+    static final int MAX = Math.min(4096, FileDescriptorLimit.share(3));
 
     private static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
@@ -61,7 +61,7 @@ final class Connections implements AutoCloseable {
     private final Map<InetAddress, String> refusals =
             Collections.synchronizedMap(new LruMap<>(256));
 
-    private final LogLimit warnings = new LogLimit(Duration.ofSeconds(30));
+    private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofSeconds(30));
 
     private final Thread timer;
 
@@ -109,10 +109,11 @@ final class Connections implements AutoCloseable {
     }
 
     /** Refuses a copy of a peer's disk on another host while the peer itself is connected. */
-    void refuseCopy(String peer, Socket socket) throws RefusedException {
+    void refuseCopy(String peer, Socket socket) throws HandshakeRejectedException {
         PeerConnection known = onePerPeer.get(peer);
         if (known != null && known.isFromElsewhere(socket, System.nanoTime() - HEARD_NANOS)) {
-            throw new RefusedException("a copy of the disk of the server at " + known.host());
+            throw new HandshakeRejectedException(
+                    "a copy of the disk of the server at " + known.host());
         }
     }
 
@@ -166,7 +167,7 @@ final class Connections implements AutoCloseable {
         if (isRevoked(connection)) {
             open.remove(connection);
             onePerPeer.remove(peer, connection);
-            throw new RefusedException("the gossip key was removed during the handshake");
+            throw new HandshakeRejectedException("the gossip key was removed during the handshake");
         }
         connection.start();
         if (closed) {

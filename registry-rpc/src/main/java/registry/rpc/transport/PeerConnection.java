@@ -26,8 +26,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.apache.commons.io.IOUtils;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
-import registry.common.util.Bytes;
-import registry.common.limit.ClientLimit;
+import registry.common.limit.ClientQuota;
+import registry.common.util.ByteArrays;
 import registry.rpc.encryption.GossipKey;
 
 /**
@@ -57,10 +57,10 @@ public final class PeerConnection {
     }
 
     /** A refusal of a request by either end, also when a queue is full. */
-    public static final class Refused extends IOException {
+    public static final class RequestRejectedException extends IOException {
         private static final long serialVersionUID = 1L;
 
-        Refused(String message) {
+        RequestRejectedException(String message) {
             super(message);
         }
     }
@@ -70,10 +70,10 @@ public final class PeerConnection {
         private final long id;
         private final byte type;
         private final AtomicBoolean answered = new AtomicBoolean();
-        private byte[] body = Bytes.NONE;
+        private byte[] body = ByteArrays.NONE;
 
         /** Of a large request, or of one of many. */
-        private ClientLimit.@Nullable Permit permit;
+        private ClientQuota.@Nullable Permit permit;
 
         private @Nullable ApiException fault;
 
@@ -143,7 +143,7 @@ public final class PeerConnection {
                 return;
             }
             if (!send(kind, id, type, bytes, 0) && isOpen()) {
-                close(new Refused(peer + " does not read its answers"));
+                close(new RequestRejectedException(peer + " does not read its answers"));
             }
             active.decrementAndGet();
             activeBytes.addAndGet(-body.length);
@@ -184,10 +184,10 @@ public final class PeerConnection {
     private final @Nullable GossipKey key;
     private final Runnable ended;
     private final long pingNanos;
-    private final ClientLimit requests;
+    private final ClientQuota requests;
 
     /** Of requests that are not answered yet. */
-    private final Set<ClientLimit.Permit> permits = ConcurrentHashMap.newKeySet();
+    private final Set<ClientQuota.Permit> permits = ConcurrentHashMap.newKeySet();
 
     private final ConcurrentHashMap<Long, Pending> pending = new ConcurrentHashMap<>();
     private final AtomicLong ids = new AtomicLong();
@@ -230,7 +230,7 @@ public final class PeerConnection {
         this.ended = ended;
         this.pingNanos = pingNanos;
         this.requests =
-                protocol.isOfServers() ? ClientLimit.RAFT_REQUESTS : ClientLimit.RPC_REQUESTS;
+                protocol.isOfServers() ? ClientQuota.RAFT_REQUESTS : ClientQuota.RPC_REQUESTS;
     }
 
     void start() {
@@ -274,8 +274,8 @@ public final class PeerConnection {
 
     /**
      * Sends a request. The future fails with {@link TimeoutException} after {@code timeoutMillis},
-     * or a tenth of a second later, with {@link Refused} when a queue is full or the other end
-     * refuses, and with the cause when the connection ends.
+     * or a tenth of a second later, with {@link RequestRejectedException} when a queue is full or
+     * the other end refuses, and with the cause when the connection ends.
      *
      * @param waitMillis how long to wait for room in the queue; callers that must not block, as
      *     Raft, timers and readers, pass 0
@@ -291,7 +291,9 @@ public final class PeerConnection {
         if (!send(REQUEST, id, type, body, waitMillis) && pending.remove(id) != null) {
             Exception why = closed.get();
             call.reply.completeExceptionally(
-                    why == null ? new Refused("no room for a message to " + peer) : why);
+                    why == null
+                            ? new RequestRejectedException("no room for a message to " + peer)
+                            : why);
         }
         return call.reply;
     }
@@ -377,7 +379,7 @@ public final class PeerConnection {
             close(new IOException(e));
             throw e;
         } finally {
-            permits.forEach(ClientLimit.Permit::close);
+            permits.forEach(ClientQuota.Permit::close);
         }
     }
 
@@ -390,7 +392,7 @@ public final class PeerConnection {
         long id = in.readLong();
         byte type = in.readByte();
         var request = new Request(id, type);
-        byte[] body = Bytes.NONE;
+        byte[] body = ByteArrays.NONE;
         if (kind == REQUEST) {
             request.read(length);
         } else if (pending.containsKey(id)) {
@@ -401,7 +403,7 @@ public final class PeerConnection {
         lastRead = System.nanoTime();
         awaited = false;
         switch (kind) {
-            case PING -> send(PONG, 0, (byte) 0, Bytes.NONE, 0);
+            case PING -> send(PONG, 0, (byte) 0, ByteArrays.NONE, 0);
             case PONG -> {}
             case REQUEST -> accept(request);
             case REPLY, REFUSAL -> {
@@ -414,7 +416,7 @@ public final class PeerConnection {
                     call.reply.complete(body);
                 } else {
                     call.reply.completeExceptionally(
-                            new Refused(new String(body, StandardCharsets.UTF_8)));
+                            new RequestRejectedException(new String(body, StandardCharsets.UTF_8)));
                 }
             }
             default -> throw new ProtocolException("a frame of kind " + kind);
@@ -458,7 +460,7 @@ public final class PeerConnection {
         } else if (silence > pause && now - lastPing > pause) {
             lastPing = now;
             await(now);
-            send(PING, 0, (byte) 0, Bytes.NONE, 0);
+            send(PING, 0, (byte) 0, ByteArrays.NONE, 0);
         }
     }
 

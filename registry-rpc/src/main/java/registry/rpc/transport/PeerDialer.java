@@ -16,8 +16,8 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
-import registry.rpc.encryption.RefusedException;
 
 /** Keeps one connection to a peer: dials again whenever it ends, until this is closed. */
 public final class PeerDialer implements AutoCloseable {
@@ -127,7 +127,7 @@ public final class PeerDialer implements AutoCloseable {
         } catch (EOFException | SocketException e) {
             boolean isUnknown = stream.tls() != null && tls != null && !tls.hasCertificate();
             if ((to.isEmpty() || isUnknown) && !socket.isClosed()) {
-                throw new RefusedException(
+                throw new HandshakeRejectedException(
                         stream.tls() == null
                                 ? "the other end closes it; if it has encrypt, set the same key;"
                                         + " if it has verify_incoming, set ca_file and verify_outgoing"
@@ -165,10 +165,10 @@ public final class PeerDialer implements AutoCloseable {
         } catch (SSLException e) {
             // With TLS 1.3, the peer's rejection of this agent's certificate arrives on the first
             // read.
-            RefusedException rejection = Objects.requireNonNull(tls).refusal(e);
+            HandshakeRejectedException rejection = Objects.requireNonNull(tls).refusal(e);
             connections.warn("no connection", rejection, socket);
             throw rejection;
-        } catch (RefusedException e) {
+        } catch (HandshakeRejectedException e) {
             connections.warn("no connection", e, socket);
             throw e;
         } finally {

@@ -4,7 +4,7 @@ import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.ProtocolException;
 import java.nio.charset.StandardCharsets;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 
 /**
  * The first message of both ends. Layout: magic (4), version (1), protocol (1), then cluster,
@@ -20,7 +20,7 @@ record PeerHandshake(byte protocol, String cluster, String from, String to) {
     private static final byte VERSION = 1;
 
     byte[] bytes() {
-        return Bytes.of(MAGIC, VERSION, protocol, cluster, from, to);
+        return ByteArrays.of(MAGIC, VERSION, protocol, cluster, from, to);
     }
 
     /**

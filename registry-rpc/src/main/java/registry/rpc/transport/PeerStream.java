@@ -11,13 +11,13 @@ import java.util.Arrays;
 import javax.net.ssl.ExtendedSSLSession;
 import javax.net.ssl.SSLSocket;
 import org.jspecify.annotations.Nullable;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 import registry.rpc.encryption.Admission;
 import registry.rpc.encryption.GossipKey;
 import registry.rpc.encryption.Handshake;
 import registry.rpc.encryption.Handshake.Session;
+import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
-import registry.rpc.encryption.RefusedException;
 
 /**
  * The two directions of a connection on the RPC port, after authentication. Closing the socket ends
@@ -60,7 +60,8 @@ record PeerStream(
             return withoutTls(socket, in, handshake);
         }
         if (tls == null || !tls.hasCertificate()) {
-            throw new RefusedException("the peer uses TLS, but this server has no cert_file");
+            throw new HandshakeRejectedException(
+                    "the peer uses TLS, but this server has no cert_file");
         }
         return overTls(socket, tls.accept(socket, in.readNBytes(in.available())), handshake);
     }
@@ -110,7 +111,7 @@ record PeerStream(
         byte[] binding =
                 ((ExtendedSSLSession) tls.getSession())
                         .exportKeyingMaterialData(
-                                "EXPORTER-Channel-Binding", Bytes.NONE, CHANNEL_BINDING_BYTES);
+                                "EXPORTER-Channel-Binding", ByteArrays.NONE, CHANNEL_BINDING_BYTES);
         Session session;
         try {
             session = handshake.run(new Handshake.Context(Admission.Port.RPC, binding), in, out);

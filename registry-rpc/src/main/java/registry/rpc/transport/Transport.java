@@ -17,13 +17,13 @@ import org.apache.commons.io.IOUtils;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.common.net.IpText;
-import registry.common.limit.ConnectionLimit;
+import registry.common.limit.ConnectionLimiter;
+import registry.common.net.IpAddresses;
 import registry.common.os.ListenException;
 import registry.rpc.encryption.Admission;
 import registry.rpc.encryption.Admission.Role;
+import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
-import registry.rpc.encryption.RefusedException;
 
 /**
  * Accepts connections on a port and dials others. Each begins with a {@link PeerHandshake}, which
@@ -42,7 +42,7 @@ public final class Transport implements AutoCloseable {
     private final Map<Byte, Protocol> protocols = new ConcurrentHashMap<>();
     private final @Nullable TransportTls tls;
     private final Keyring keys;
-    private final ConnectionLimit<Socket> incoming;
+    private final ConnectionLimiter<Socket> incoming;
     private @Nullable ServerSocket listener;
     private @Nullable Thread acceptor;
 
@@ -59,7 +59,7 @@ public final class Transport implements AutoCloseable {
     public Transport(Supplier<String> cluster, @Nullable TransportTls tls, Keyring keys) {
         this.connections = new Connections(cluster, keys);
         this.incoming =
-                new ConnectionLimit<>(Connections.MAX, MAX_PER_CLIENT, connections::discard);
+                new ConnectionLimiter<>(Connections.MAX, MAX_PER_CLIENT, connections::discard);
         this.tls = tls;
         this.keys = keys;
     }
@@ -123,7 +123,7 @@ public final class Transport implements AutoCloseable {
                 throw new ProtocolException("handshake of another cluster, or for another node");
             }
             if (role.compareTo(protocol.needs()) < 0) {
-                throw new RefusedException(
+                throw new HandshakeRejectedException(
                         role == Role.CLIENT
                                 ? "the peer has no certificate, so it is admitted only as a client agent of this datacenter"
                                 : "Raft requires a server certificate, but the peer has a client certificate");
@@ -139,7 +139,7 @@ public final class Transport implements AutoCloseable {
                     "refused: address={} error=\"{}\"",
                     socket.getRemoteSocketAddress(),
                     e.toString());
-            if (e instanceof RefusedException) {
+            if (e instanceof HandshakeRejectedException) {
                 connections.warn("refused", e, socket);
             }
         } finally {
@@ -153,7 +153,7 @@ public final class Transport implements AutoCloseable {
     /**
      * Returns the role of an incoming peer.
      *
-     * @throws RefusedException if the peer is not admitted
+     * @throws HandshakeRejectedException if the peer is not admitted
      */
     private Role admit(PeerStream stream) throws IOException {
         Admission admission = tls == null ? Admission.of(keys) : tls.admission(keys);
@@ -166,7 +166,7 @@ public final class Transport implements AutoCloseable {
                                 : tls.classify(secured));
         Role role = admission.decide(Admission.Port.RPC, credentials);
         if (role == Role.NONE) {
-            throw new RefusedException(
+            throw new HandshakeRejectedException(
                     admission.verifyIncoming() && secured == null
                             ? "the peer does not use TLS, but verify_incoming is set"
                             : "the peer did not prove that it has the gossip key (encrypt)");
@@ -197,7 +197,8 @@ public final class Transport implements AutoCloseable {
     /** Why the last connection with one of these addresses was refused; empty when none was. */
     public Optional<String> refusal(Collection<String> addresses) {
         return addresses.stream()
-                .map(address -> connections.refusal(IpText.socketAddress(address).getAddress()))
+                .map(address ->
+                        connections.refusal(IpAddresses.socketAddress(address).getAddress()))
                 .filter(why -> !why.isEmpty())
                 .findFirst();
     }

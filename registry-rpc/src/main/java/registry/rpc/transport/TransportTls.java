@@ -29,8 +29,8 @@ import registry.common.tls.CipherSuites;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 import registry.rpc.encryption.Admission;
+import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
-import registry.rpc.encryption.RefusedException;
 
 /**
  * TLS between nodes, with certificates of the cluster's own authority on both ends. The first byte
@@ -204,7 +204,7 @@ public final class TransportTls {
     }
 
     /** Why TLS has failed, in the words of the configuration. */
-    RefusedException refusal(SSLException failure) {
+    HandshakeRejectedException refusal(SSLException failure) {
         String why = String.valueOf(failure.getMessage());
         if (why.contains("fatal alert")) {
             why =
@@ -232,7 +232,7 @@ public final class TransportTls {
                     };
             why = fault.isEmpty() ? why : "the certificate of the other end " + fault;
         }
-        return new RefusedException("TLS failed: " + why);
+        return new HandshakeRejectedException("TLS failed: " + why);
     }
 
     private String[] protocols() {

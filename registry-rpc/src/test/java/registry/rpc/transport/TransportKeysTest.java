@@ -23,7 +23,7 @@ import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 import registry.rpc.encryption.Admission.Role;
 import registry.rpc.encryption.Handshake;
 import registry.rpc.encryption.Keyring;
@@ -183,7 +183,7 @@ class TransportKeysTest {
             try {
                 PeerHandshake.read(new DataInputStream(session.in()));
                 // The call is a request frame: length, kind, ID and type.
-                session.out().write(Bytes.of(10, (byte) 2, 1L, (byte) 1));
+                session.out().write(ByteArrays.of(10, (byte) 2, 1L, (byte) 1));
                 session.out().flush();
                 return session.in().read() >= 0;
             } catch (EOFException | SocketException closed) {

@@ -79,11 +79,11 @@ class TransportTest {
         }
         assertThatThrownBy(
                         () -> peerConnection.call((byte) 2, new byte[1], 5000, 0).get(5, SECONDS))
-                .hasCauseInstanceOf(PeerConnection.Refused.class)
+                .hasCauseInstanceOf(PeerConnection.RequestRejectedException.class)
                 .hasMessageContaining("no");
         assertThatThrownBy(() ->
                         peerConnection.call((byte) 1, new byte[MAX_FRAME], 5000, 0).get(5, SECONDS))
-                .hasCauseInstanceOf(PeerConnection.Refused.class);
+                .hasCauseInstanceOf(PeerConnection.RequestRejectedException.class);
         assertThat(peerConnection.isOpen()).isTrue();
     }
 

@@ -16,23 +16,23 @@ import registry.api.AclReplication;
 import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.api.ApiException;
+import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.Json;
-import registry.server.acl.policy.Access;
+import registry.rpc.ApiResponse;
+import registry.rpc.ServerRequest;
+import registry.rpc.WriteContext;
+import registry.server.acl.policy.AccessLevel;
+import registry.server.acl.policy.AclDenials;
 import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.Refusals;
+import registry.server.acl.policy.CompiledPolicy;
+import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Right;
-import registry.server.acl.policy.Rules;
 import registry.server.acl.policy.TokenResolver;
-import registry.api.compat.GoBody;
 import registry.server.config.AclConfig;
-import registry.rpc.CurrentWrite;
 import registry.server.dedup.DedupTable;
 import registry.server.raft.Consensus;
-import registry.rpc.Answer;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
-import registry.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
 import registry.server.state.Keys;
 import registry.server.state.State;
@@ -47,12 +47,12 @@ import registry.server.state.TableDef;
 public record AclEndpoint(
         Proposer proposer,
         AclConfig config,
-        Tokens tokens,
+        StateTokenResolver tokens,
         Path dataDir,
         Consensus consensus,
-        Supplier<@Nullable TokenCopier> copier) {
-    private static final Right READ = Right.read(Resource.ACL, "");
-    private static final Right WRITE = Right.write(Resource.ACL, "");
+        Supplier<@Nullable AclReplicator> copier) {
+    private static final Permission READ = Permission.read(Resource.ACL, "");
+    private static final Permission WRITE = Permission.write(Resource.ACL, "");
 
     public static final List<ServerRoute<AclEndpoint>> ROUTES =
             List.of(
@@ -72,24 +72,44 @@ public record AclEndpoint(
                             "authmethod"),
                     read("/v1/acl/policies", READ, (_, _) -> policies()),
                     read("/v1/acl/roles", READ, (_, request) -> roles(request), "policy"),
-                    change("PUT", "/v1/acl/token", AclTables.TOKENS, AclRequests::createToken),
-                    change("PUT", "/v1/acl/token/", AclTables.TOKENS, AclRequests::updateToken),
+                    change("PUT", "/v1/acl/token", AclTables.TOKENS, AclRequestParser::createToken),
+                    change(
+                            "PUT",
+                            "/v1/acl/token/",
+                            AclTables.TOKENS,
+                            AclRequestParser::updateToken),
                     change(
                             "PUT",
                             "/v1/acl/token/*/clone",
                             AclTables.TOKENS,
-                            AclRequests::cloneToken),
-                    change("DELETE", "/v1/acl/token/", AclTables.TOKENS, AclRequests::deleteToken),
-                    change("PUT", "/v1/acl/policy", AclTables.POLICIES, AclRequests::putPolicy),
-                    change("PUT", "/v1/acl/policy/", AclTables.POLICIES, AclRequests::putPolicy),
+                            AclRequestParser::cloneToken),
+                    change(
+                            "DELETE",
+                            "/v1/acl/token/",
+                            AclTables.TOKENS,
+                            AclRequestParser::deleteToken),
+                    change(
+                            "PUT",
+                            "/v1/acl/policy",
+                            AclTables.POLICIES,
+                            AclRequestParser::putPolicy),
+                    change(
+                            "PUT",
+                            "/v1/acl/policy/",
+                            AclTables.POLICIES,
+                            AclRequestParser::putPolicy),
                     change(
                             "DELETE",
                             "/v1/acl/policy/",
                             AclTables.POLICIES,
-                            AclRequests::deletePolicy),
-                    change("PUT", "/v1/acl/role", AclTables.ROLES, AclRequests::putRole),
-                    change("PUT", "/v1/acl/role/", AclTables.ROLES, AclRequests::putRole),
-                    change("DELETE", "/v1/acl/role/", AclTables.ROLES, AclRequests::deleteRole),
+                            AclRequestParser::deletePolicy),
+                    change("PUT", "/v1/acl/role", AclTables.ROLES, AclRequestParser::putRole),
+                    change("PUT", "/v1/acl/role/", AclTables.ROLES, AclRequestParser::putRole),
+                    change(
+                            "DELETE",
+                            "/v1/acl/role/",
+                            AclTables.ROLES,
+                            AclRequestParser::deleteRole),
                     answer("PUT", "/v1/acl/bootstrap", AclEndpoint::bootstrap),
                     answer("GET", "/v1/acl/replication", AclEndpoint::replication),
                     answer("PUT", "/v1/acl/replication", AclEndpoint::accept),
@@ -125,7 +145,7 @@ public record AclEndpoint(
      */
     private static ServerRoute<AclEndpoint> read(
             String path,
-            @Nullable Right right,
+            @Nullable Permission right,
             BiFunction<AclEndpoint, ServerRequest, ReadPlan> handler,
             String... params) {
         return ServerRoute.whole(
@@ -161,7 +181,7 @@ public record AclEndpoint(
     /**
      * A change, which the primary datacenter does if the object is not this one's own.
      *
-     * @param reader one of {@link AclRequests}
+     * @param reader one of {@link AclRequestParser}
      */
     private static ServerRoute<AclEndpoint> change(
             String method,
@@ -174,9 +194,9 @@ public record AclEndpoint(
                 (endpoint, state, caller, request) -> {
                     Supplier<AclOp> change = reader.apply(state, request);
                     caller.require(WRITE);
-                    TokenCopier primary = endpoint.copier.get();
+                    AclReplicator primary = endpoint.copier.get();
                     return primary == null || isOwn(state, table, request.name(), change)
-                            ? Answer.json(request, endpoint.propose(change.get()))
+                            ? ApiResponse.json(request, endpoint.propose(change.get()))
                             : primary.passOn(request);
                 });
     }
@@ -185,7 +205,7 @@ public record AclEndpoint(
             State state, TableDef<?> table, String id, Supplier<AclOp> change) {
         return id.isEmpty()
                 ? change.get() instanceof AclOp.CreateToken(AclToken token, _) && token.local()
-                : AclCopies.isOwn(state, table, Keys.fold(id));
+                : ReplicatedAclTable.isOwn(state, table, Keys.fold(id));
     }
 
     /** The result is what was written, or {@code true} for a deletion. */
@@ -194,17 +214,17 @@ public record AclEndpoint(
     }
 
     /** The token, and its secret once more under the name that it had in early versions. */
-    Answer bootstrap(State state, Authorizer caller, ServerRequest request) {
-        TokenCopier now = copier.get();
+    ApiResponse bootstrap(State state, Authorizer caller, ServerRequest request) {
+        AclReplicator now = copier.get();
         if (now != null) {
             throw ApiException.refused(
                     "the first token is created in datacenter " + now.status().sourceDatacenter());
         }
         Path resetFile = dataDir.resolve("acl-bootstrap-reset");
-        AclOp.Bootstrap op = AclRequests.bootstrap(request, resetFile);
+        AclOp.Bootstrap op = AclRequestParser.bootstrap(request, resetFile);
         // This route needs no token, so a rejected request must not reach the Raft log. A retry of
         // the successful bootstrap is let through, because the log has its result.
-        if (CurrentWrite.unloggedRetry().flatMap(id -> DedupTable.outcome(state, id)).isEmpty()) {
+        if (WriteContext.unloggedRetry().flatMap(id -> DedupTable.outcome(state, id)).isEmpty()) {
             op.requireAllowed(state);
         }
         var token = (ObjectNode) propose(op);
@@ -215,53 +235,53 @@ public record AclEndpoint(
                 throw new UncheckedIOException(e);
             }
         }
-        return Answer.json(request, token.put("ID", token.path("SecretID").asText()));
+        return ApiResponse.json(request, token.put("ID", token.path("SecretID").asText()));
     }
 
-    Answer replication(State state, Authorizer caller, ServerRequest request) {
-        TokenCopier now = copier.get();
-        return Answer.json(request, now == null ? AclReplication.NONE : now.status());
+    ApiResponse replication(State state, Authorizer caller, ServerRequest request) {
+        AclReplicator now = copier.get();
+        return ApiResponse.json(request, now == null ? AclReplication.NONE : now.status());
     }
 
     /** The primary datacenter is another cluster now, and that is right. */
-    Answer accept(State state, Authorizer caller, ServerRequest request) {
+    ApiResponse accept(State state, Authorizer caller, ServerRequest request) {
         caller.require(WRITE);
-        TokenCopier now = copier.get();
+        AclReplicator now = copier.get();
         if (now == null) {
             throw ApiException.refused("this datacenter has its own tokens");
         }
         now.accept();
-        return Answer.json(request, true);
+        return ApiResponse.json(request, true);
     }
 
-    Answer templates(State state, Authorizer caller, ServerRequest request) {
-        return Answer.json(request, Templates.all());
+    ApiResponse templates(State state, Authorizer caller, ServerRequest request) {
+        return ApiResponse.json(request, PolicyTemplates.all());
     }
 
-    Answer none(State state, Authorizer caller, ServerRequest request) {
-        return Answer.json(request, List.of());
+    ApiResponse none(State state, Authorizer caller, ServerRequest request) {
+        return ApiResponse.json(request, List.of());
     }
 
-    Answer absent(State state, Authorizer caller, ServerRequest request) {
+    ApiResponse absent(State state, Authorizer caller, ServerRequest request) {
         return LEGACY.contains(request.name().split("/", 2)[0])
-                ? Answer.text(410, "The API of before Consul 1.4 was removed in Consul 1.11")
-                : Answer.text(404, "There are no auth methods, and nothing else at this path");
+                ? ApiResponse.text(410, "The API of before Consul 1.4 was removed in Consul 1.11")
+                : ApiResponse.text(404, "There are no auth methods, and nothing else at this path");
     }
 
     /** A right that somebody asks for, and whether the token has it. */
     private record Question(
             String resource, String segment, String access, @Nullable Boolean allow) {
-        Question answered(Rules rules) {
+        Question answered(CompiledPolicy rules) {
             Resource known = Resource.of(resource).orElse(null);
-            Access wanted = Access.of(access).orElse(null);
+            AccessLevel wanted = AccessLevel.of(access).orElse(null);
             return new Question(
                     resource,
                     segment,
                     access,
                     known != null
                             && wanted != null
-                            && wanted != Access.DENY
-                            && rules.allow(new Right(known, wanted, segment)));
+                            && wanted != AccessLevel.DENY
+                            && rules.allow(new Permission(known, wanted, segment)));
         }
     }
 
@@ -273,10 +293,11 @@ public record AclEndpoint(
         }
     }
 
-    Answer authorize(State state, Authorizer caller, ServerRequest request) {
+    ApiResponse authorize(State state, Authorizer caller, ServerRequest request) {
         List<Question> questions =
-                GoBody.readList(request.body(), Question.class, AclEndpoint::refuseTooMany);
-        return Answer.json(
+                RequestBodyDecoder.readList(
+                        request.body(), Question.class, AclEndpoint::refuseTooMany);
+        return ApiResponse.json(
                 request, questions.stream().map(each -> each.answered(caller.rules())).toList());
     }
 
@@ -323,7 +344,7 @@ public record AclEndpoint(
 
     /** The answer to a read of one object. Source: Consul 1.9.8 */
     private static Object found(@Nullable Object object) {
-        return object == null ? Answer.text(403, "ACL not found") : object;
+        return object == null ? ApiResponse.text(403, "ACL not found") : object;
     }
 
     /** {@code /v1/acl/token/ACCESSOR}. */
@@ -372,10 +393,13 @@ public record AclEndpoint(
 
     /** What this server has refused, or would have. */
     private static ReadPlan refusals() {
-        return read(TokenResolver.SCOPE, (state, _) -> Refusals.all());
+        return read(TokenResolver.SCOPE, (state, _) -> AclDenials.all());
     }
 
-    /** What the token of the request is given, for agents: a {@link registry.server.acl.policy.Grant}. */
+    /**
+     * What the token of the request is given, for agents: a {@link
+     * registry.server.acl.policy.ResolvedToken}.
+     */
     private ReadPlan grant(ServerRequest request) {
         return read(TokenResolver.SCOPE, (state, _) -> tokens.grant(state, request.token()));
     }
@@ -383,7 +407,9 @@ public record AclEndpoint(
     private ReadPlan source(ServerRequest request) {
         long known = knownIndex(request.first("known"));
         String clusterId = consensus.stats().getOrDefault("cluster_id", "");
-        return read(TokenResolver.SCOPE, (state, _) -> AclSource.of(state, clusterId, known));
+        return read(
+                TokenResolver.SCOPE,
+                (state, _) -> AclReplicationPayload.of(state, clusterId, known));
     }
 
     private static long knownIndex(String text) {

@@ -10,13 +10,13 @@ import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.api.ApiException;
 import registry.api.json.Json;
+import registry.server.acl.AclObjects.Kind;
 import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.Rules;
+import registry.server.acl.policy.CompiledPolicy;
 import registry.server.state.Op;
 import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
-import registry.server.acl.AclObjects.Kind;
 
 /** What changes tokens, policies and roles. Objects in results are JSON. */
 public sealed interface AclOp extends Op {
@@ -26,7 +26,7 @@ public sealed interface AclOp extends Op {
      * @param created the time of day, for the new tokens
      * @param management its secret is the configured one; null for none
      */
-    record Begin(String created, @Nullable AclToken management) implements AclOp {
+    record Initialize(String created, @Nullable AclToken management) implements AclOp {
         @Override
         public Boolean apply(Tx tx) {
             if (tx.get(AclTables.POLICIES, AclTables.MANAGEMENT) == null) {
@@ -37,7 +37,7 @@ public sealed interface AclOp extends Op {
                                 AclTables.MANAGEMENT,
                                 "global-management",
                                 "Builtin Policy that grants unlimited access",
-                                AclTables.text(Rules.EVERYTHING)));
+                                AclTables.text(CompiledPolicy.EVERYTHING)));
             }
             if (tx.get(AclTables.TOKENS, Authorizer.ANONYMOUS) == null) {
                 AclTables.put(tx, AclTables.newAnonymous(created), 0);
@@ -76,7 +76,7 @@ public sealed interface AclOp extends Op {
         public String apply(Tx tx) {
             requireAllowed(tx);
             // A new leader may not have done that yet.
-            new Begin(token.createTime(), null).apply(tx);
+            new Initialize(token.createTime(), null).apply(tx);
             String created = new CreateToken(token, 0).apply(tx);
             tx.bumpIndex(AclTables.BOOTSTRAP);
             return created;
@@ -200,8 +200,8 @@ public sealed interface AclOp extends Op {
     /**
      * Copies objects of the primary datacenter, with all their links, and removes copies.
      *
-     * @param cluster as {@link AclSource#cluster}
-     * @param gone keys of {@link AclCopies#COPIES}; what belongs to this datacenter stays
+     * @param cluster as {@link AclReplicationPayload#cluster}
+     * @param gone keys of {@link ReplicatedAclTable#COPIES}; what belongs to this datacenter stays
      */
     record Copy(
             String cluster,
@@ -212,19 +212,20 @@ public sealed interface AclOp extends Op {
             implements AclOp {
         @Override
         public Boolean apply(Tx tx) {
-            gone.forEach(key -> AclCopies.remove(tx, key));
+            gone.forEach(key -> ReplicatedAclTable.remove(tx, key));
             for (AclPolicy each : policies) {
                 AclTables.put(tx, AclTables.POLICIES, each);
-                AclCopies.note(tx, AclTables.POLICIES, each.id(), each.hash(), cluster);
+                ReplicatedAclTable.note(tx, AclTables.POLICIES, each.id(), each.hash(), cluster);
             }
             for (AclRole each : roles) {
                 AclTables.put(tx, AclTables.ROLES, each);
-                AclCopies.note(tx, AclTables.ROLES, each.id(), each.hash(), cluster);
+                ReplicatedAclTable.note(tx, AclTables.ROLES, each.id(), each.hash(), cluster);
             }
             for (CreateToken each : tokens) {
                 AclToken token = each.token();
                 AclTables.put(tx, token, each.deadline(tx));
-                AclCopies.note(tx, AclTables.TOKENS, AclTables.key(token), token.hash(), cluster);
+                ReplicatedAclTable.note(
+                        tx, AclTables.TOKENS, AclTables.key(token), token.hash(), cluster);
             }
             AclTables.moved(tx, AclTables.TOKENS, AclTables.POLICIES, AclTables.ROLES);
             return true;

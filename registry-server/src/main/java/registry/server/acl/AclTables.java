@@ -9,10 +9,10 @@ import registry.api.AclObject;
 import registry.api.AclPolicy;
 import registry.api.AclRole;
 import registry.api.AclToken;
-import registry.server.acl.policy.Access;
+import registry.server.acl.policy.AccessLevel;
 import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.CompiledPolicy;
 import registry.server.acl.policy.Rule;
-import registry.server.acl.policy.Rules;
 import registry.server.acl.policy.TokenResolver;
 import registry.server.state.Keys;
 import registry.server.state.StateView;
@@ -30,13 +30,13 @@ public final class AclTables {
                     "00000000-0000-0000-0000-000000000002",
                     "builtin/global-read-only",
                     "Builtin Policy that grants unlimited read-only access to all components",
-                    text(Rules.everywhere(Access.READ)));
+                    text(CompiledPolicy.everywhere(AccessLevel.READ)));
 
     /** Its index is that of the last bootstrap; without one there is none yet. */
     static final String BOOTSTRAP = "acl-bootstrap";
 
-    private static final TableDef.Grouping<StoredToken> BY_SECRET =
-            new TableDef.Grouping<>(row -> Tokens.digest(row.token().secretId()));
+    private static final TableDef.SecondaryIndex<StoredToken> BY_SECRET =
+            new TableDef.SecondaryIndex<>(row -> StateTokenResolver.digest(row.token().secretId()));
 
     public static final TableDef<StoredToken> TOKENS =
             TableDef.of(
@@ -59,7 +59,7 @@ public final class AclTables {
                             "acl-policies",
                             AclPolicy.class,
                             AclPolicy::id,
-                            List.of(new TableDef.Grouping<>(AclPolicy::name)))
+                            List.of(new TableDef.SecondaryIndex<>(AclPolicy::name)))
                     .carriedBy((row, here, into) -> changed(row, into), "acl-policies");
 
     public static final TableDef<AclRole> ROLES =
@@ -67,7 +67,7 @@ public final class AclTables {
                             "acl-roles",
                             AclRole.class,
                             AclRole::id,
-                            List.of(new TableDef.Grouping<>(AclRole::name)))
+                            List.of(new TableDef.SecondaryIndex<>(AclRole::name)))
                     .carriedBy((row, here, into) -> changed(row, into), "acl-roles");
 
     /** The tokens of agents by the node that is bound to them. */
@@ -93,7 +93,11 @@ public final class AclTables {
 
     /** The token of a secret that has not expired, or null. */
     static @Nullable AclToken bySecret(StateView state, String secret) {
-        return state.table(TOKENS).group(BY_SECRET, Tokens.digest(secret)).values().stream()
+        return state
+                .table(TOKENS)
+                .group(BY_SECRET, StateTokenResolver.digest(secret))
+                .values()
+                .stream()
                 .filter(row -> !row.isExpired(state.time()))
                 .map(StoredToken::token)
                 .findFirst()
@@ -155,7 +159,7 @@ public final class AclTables {
                 .min();
     }
 
-    /** Whether {@link AclOp.Begin} would change anything. */
+    /** Whether {@link AclOp.Initialize} would change anything. */
     public static boolean hasBegun(StateView state, String managementSecret) {
         return state.get(POLICIES, MANAGEMENT) != null
                 && state.get(TOKENS, Authorizer.ANONYMOUS) != null
@@ -163,7 +167,7 @@ public final class AclTables {
     }
 
     static boolean isSecretInUse(StateView state, String secret) {
-        return !state.table(TOKENS).group(BY_SECRET, Tokens.digest(secret)).isEmpty();
+        return !state.table(TOKENS).group(BY_SECRET, StateTokenResolver.digest(secret)).isEmpty();
     }
 
     public static <R extends AclObject<R>> R put(Tx tx, TableDef<R> def, R object) {

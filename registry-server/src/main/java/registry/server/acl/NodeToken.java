@@ -3,6 +3,6 @@ package registry.server.acl;
 /**
  * The token that a node's agent has made itself, as the cluster has come to know it first.
  *
- * @param digest of its secret, see {@link Tokens#digest}
+ * @param digest of its secret, see {@link StateTokenResolver#digest}
  */
 public record NodeToken(String node, String digest) {}

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import registry.server.autopilot.ServerFacts.BootstrapVote;
+import registry.server.autopilot.ServerMetadata.BootstrapVote;
 
 /**
  * How servers without a cluster join an existing one or bootstrap a new one. There are never two
@@ -32,7 +32,7 @@ final class Bootstrap {
         record Vote(BootstrapVote vote) implements Step {}
 
         /** All founders have cast the same vote, or one of them takes part already. */
-        record TakePart() implements Step {}
+        record StartRaft() implements Step {}
 
         /** There is a cluster, whose leader adds this server. */
         record Join(String clusterId) implements Step {}
@@ -49,13 +49,13 @@ final class Bootstrap {
      *     bootstrap_expect} 1 uses it
      */
     static Step next(
-            ServerFacts self,
-            Collection<ServerFacts> others,
+            ServerMetadata self,
+            Collection<ServerMetadata> others,
             boolean mayFoundAlone,
             Supplier<String> newId) {
         Set<String> clusters =
                 others.stream()
-                        .map(ServerFacts::clusterId)
+                        .map(ServerMetadata::clusterId)
                         .filter(id -> !id.isEmpty())
                         .collect(Collectors.toSet());
         if (self.vote().isCast()) {
@@ -78,15 +78,15 @@ final class Bootstrap {
     }
 
     private static Step afterVote(
-            ServerFacts self, Collection<ServerFacts> others, Set<String> clusters) {
+            ServerMetadata self, Collection<ServerMetadata> others, Set<String> clusters) {
         BootstrapVote mine = self.vote();
         if (clusters.contains(mine.clusterId())) {
-            return new Step.TakePart();
+            return new Step.StartRaft();
         }
         Set<String> missing = new HashSet<>(mine.founders());
         missing.remove(self.raftId());
         boolean broken = false;
-        for (ServerFacts other : others) {
+        for (ServerMetadata other : others) {
             if (other.vote().equals(mine)) {
                 missing.remove(other.raftId());
             } else if (mine.founders().contains(other.raftId())) {
@@ -94,7 +94,7 @@ final class Bootstrap {
             }
         }
         if (missing.isEmpty()) {
-            return new Step.TakePart();
+            return new Step.StartRaft();
         }
         if (broken && clusters.size() == 1) {
             return new Step.Join(clusters.iterator().next());
@@ -109,13 +109,13 @@ final class Bootstrap {
     }
 
     private static Step chooseVote(
-            ServerFacts self, Collection<ServerFacts> others, Supplier<String> newId) {
+            ServerMetadata self, Collection<ServerMetadata> others, Supplier<String> newId) {
         if (self.expect() == 0) {
             return new Step.Wait("no cluster is known yet, and bootstrap_expect is not set");
         }
         Set<BootstrapVote> given =
                 others.stream()
-                        .map(ServerFacts::vote)
+                        .map(ServerMetadata::vote)
                         .filter(BootstrapVote::isCast)
                         .collect(Collectors.toSet());
         if (given.size() > 1) {
@@ -128,7 +128,7 @@ final class Bootstrap {
                     : new Step.Wait("others found a cluster, this server will join it");
         }
         List<String> alike = new ArrayList<>(List.of(self.raftId()));
-        for (ServerFacts other : others) {
+        for (ServerMetadata other : others) {
             if (other.expect() == self.expect()) {
                 alike.add(other.raftId());
             } else if (other.expect() != 0) {

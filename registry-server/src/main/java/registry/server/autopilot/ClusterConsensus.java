@@ -23,27 +23,27 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 import registry.api.ApiException;
 import registry.api.AutopilotConfig;
-import registry.common.os.HeapUse;
-import registry.common.limit.LogLimit;
-import registry.server.autopilot.Bootstrap.Step;
-import registry.server.autopilot.ServerFacts.BootstrapVote;
-import registry.server.config.ServerConfig;
-import registry.server.leader.GrowthLimit;
-import registry.server.leader.Members;
-import registry.server.leader.Members.State;
-import registry.server.raft.Consensus;
-import registry.server.raft.JraftConsensus;
-import registry.server.raft.Predecessor;
-import registry.server.raft.RaftDisk;
-import registry.server.raft.RaftListener;
-import registry.server.raft.StateMachine;
+import registry.common.limit.LogRateLimiter;
+import registry.common.os.HeapMonitor;
 import registry.rpc.transport.Transport;
+import registry.server.autopilot.Bootstrap.Step;
+import registry.server.autopilot.ServerMetadata.BootstrapVote;
+import registry.server.config.ServerConfig;
+import registry.server.leader.MembershipView;
+import registry.server.leader.MembershipView.State;
+import registry.server.leader.MemoryAdmissionControl;
+import registry.server.raft.Consensus;
+import registry.server.raft.JraftNode;
+import registry.server.raft.Predecessor;
+import registry.server.raft.RaftListener;
+import registry.server.raft.RaftStorage;
+import registry.server.raft.StateMachine;
 
 /**
  * Consensus among the servers that gossip knows. It finds or founds the cluster first ({@link
  * Bootstrap}); until then there is no leader. As the leader it takes newcomers in and lets leavers
- * go ({@link Voters}). One thread, {@code cluster}, does all of this; it wakes when a member has
- * changed, and each second.
+ * go ({@link VoterChangePlanner}). One thread, {@code cluster}, does all of this; it wakes when a
+ * member has changed, and each second.
  */
 public final class ClusterConsensus implements Consensus {
     private static final Logger log = LoggerFactory.getLogger(ClusterConsensus.class);
@@ -52,10 +52,10 @@ public final class ClusterConsensus implements Consensus {
     private static final long SEEK_SECONDS = 5;
 
     private final ServerConfig config;
-    private final RaftDisk disk;
+    private final RaftStorage disk;
     private final StateMachine stateMachine;
     private final Transport transport;
-    private final Members members;
+    private final MembershipView members;
     private final ServerDirectory directory;
     private final VoterManager voters;
     private final ServerMonitor monitor;
@@ -65,7 +65,7 @@ public final class ClusterConsensus implements Consensus {
     private final long opened = System.nanoTime();
     private final Semaphore changed = new Semaphore(0);
     private final Thread thread;
-    private final HeapUse heap = HeapUse.ofProcess();
+    private final HeapMonitor heap = HeapMonitor.ofProcess();
     private SortedMap<String, String> published = new TreeMap<>();
     private int heapTenths;
 
@@ -73,9 +73,9 @@ public final class ClusterConsensus implements Consensus {
     private volatile ServerIdentity identity;
 
     private volatile Map<String, Map<String, String>> reportedFacts = Map.of();
-    private volatile @Nullable JraftConsensus raft;
+    private volatile @Nullable JraftNode raft;
     private volatile boolean closed;
-    private final LogLimit reports = new LogLimit(Duration.ofSeconds(10));
+    private final LogRateLimiter reports = new LogRateLimiter(Duration.ofSeconds(10));
 
     /**
      * Starts to look for the cluster. A server that needs no others takes part before this returns.
@@ -87,11 +87,11 @@ public final class ClusterConsensus implements Consensus {
      *     what to do
      */
     public ClusterConsensus(
-            RaftDisk disk,
+            RaftStorage disk,
             ServerConfig config,
             StateMachine stateMachine,
             Transport transport,
-            Members members,
+            MembershipView members,
             boolean seeks,
             RaftListener listener)
             throws IOException {
@@ -165,26 +165,26 @@ public final class ClusterConsensus implements Consensus {
                         .toList());
     }
 
-    private ServerFacts facts() {
+    private ServerMetadata facts() {
         List<String> founders = disk.founders();
         var vote = new BootstrapVote(founders.isEmpty() ? "" : disk.clusterId(), founders);
         String cluster = raft == null ? "" : disk.clusterId();
-        return new ServerFacts(disk.raftId(), cluster, config.options().bootstrapExpect(), vote);
+        return new ServerMetadata(disk.raftId(), cluster, config.options().bootstrapExpect(), vote);
     }
 
     private void publish() {
         SortedMap<String, String> facts = facts().toMap();
-        String room = GrowthLimit.fact(heap);
-        facts.put(GrowthLimit.FACT, room);
+        String room = MemoryAdmissionControl.fact(heap);
+        facts.put(MemoryAdmissionControl.FACT, room);
         Set<String> unreached = ofRaft(now -> now.members().unreached(), Set.of());
         if (!unreached.isEmpty()) {
             facts.put(VoterManager.UNREACHED, String.join(",", new TreeSet<>(unreached)));
         }
         if (disk.isStalled()) {
             facts.put(
-                    Members.DISK_STALLED,
+                    MembershipView.DISK_STALLED,
                     "writes to the data directory are stalled; check the disk");
-            if (!published.containsKey(Members.DISK_STALLED)) {
+            if (!published.containsKey(MembershipView.DISK_STALLED)) {
                 log.warn("disk write is stalled: data_dir={}", config.dataDir());
             }
         }
@@ -204,8 +204,8 @@ public final class ClusterConsensus implements Consensus {
     /** Finds or founds the cluster. True when there may be more to do at once. */
     private boolean bootstrap() throws IOException {
         List<ServerIdentity> responding = responding();
-        List<ServerFacts> others = new ArrayList<>();
-        for (Members.Peer member : members.all()) {
+        List<ServerMetadata> others = new ArrayList<>();
+        for (MembershipView.Peer member : members.all()) {
             if (member.server()
                     && member.state() == State.ALIVE
                     && !member.id().equals(config.nodeId())) {
@@ -215,7 +215,7 @@ public final class ClusterConsensus implements Consensus {
                         .filter(server -> server.nodeId().equals(member.id()))
                         .findFirst()
                         .map(ServerIdentity::serverFacts)
-                        .or(() -> ServerFacts.unverified(member))
+                        .or(() -> ServerMetadata.unverified(member))
                         .ifPresent(others::add);
             }
         }
@@ -239,7 +239,7 @@ public final class ClusterConsensus implements Consensus {
                 publish();
                 return next.vote().founders().size() > 1 || bootstrap();
             }
-            case Step.TakePart part -> {
+            case Step.StartRaft part -> {
                 takePart();
                 publish();
             }
@@ -273,7 +273,7 @@ public final class ClusterConsensus implements Consensus {
                 members.all().stream()
                         .filter(member ->
                                 member.state() == State.ALIVE && joinTargets.contains(member.id()))
-                        .map(Members.Peer::clusterId)
+                        .map(MembershipView.Peer::clusterId)
                         .filter(id -> !id.isEmpty())
                         .distinct()
                         .toList();
@@ -283,7 +283,7 @@ public final class ClusterConsensus implements Consensus {
     }
 
     /** Of several that all look for a cluster, one gives up first. */
-    private boolean hasSoughtLongEnough(List<ServerFacts> others) {
+    private boolean hasSoughtLongEnough(List<ServerMetadata> others) {
         boolean isFirst =
                 others.stream()
                         .filter(other -> other.expect() == 1)
@@ -299,8 +299,8 @@ public final class ClusterConsensus implements Consensus {
     }
 
     private void takePart() throws IOException {
-        JraftConsensus started =
-                new JraftConsensus(
+        JraftNode started =
+                new JraftNode(
                         disk, config, stateMachine, disk::halt, transport, directory::at, listener);
         raft = started;
         connect(started);
@@ -311,7 +311,7 @@ public final class ClusterConsensus implements Consensus {
 
     /** Keeps connections and members right. True when there may be more to do at once. */
     private boolean maintain() throws IOException {
-        JraftConsensus group = raft;
+        JraftNode group = raft;
         if (group == null) {
             return false;
         }
@@ -372,10 +372,10 @@ public final class ClusterConsensus implements Consensus {
     }
 
     /** Keeps connections to all members and candidates, and stores their addresses. */
-    private void connect(JraftConsensus group) {
+    private void connect(JraftNode group) {
         Set<String> wanted = new HashSet<>();
         group.members().peers().forEach(peer -> wanted.add(peer.id()));
-        for (Voters.Candidate candidate : directory.candidates()) {
+        for (VoterChangePlanner.Candidate candidate : directory.candidates()) {
             if (candidate.member().state() == State.ALIVE
                     && directory.isVerified(candidate.facts().raftId())
                     && candidate.facts().clusterId().equals(disk.clusterId())) {
@@ -408,7 +408,7 @@ public final class ClusterConsensus implements Consensus {
 
     @Override
     public void handOver() {
-        JraftConsensus leading = raft;
+        JraftNode leading = raft;
         if (leading != null) {
             voters.handOver(leading);
         }
@@ -416,15 +416,15 @@ public final class ClusterConsensus implements Consensus {
 
     @Override
     public void awaitRelease() {
-        JraftConsensus leaving = raft;
+        JraftNode leaving = raft;
         if (leaving != null) {
             voters.awaitRelease(leaving);
         }
     }
 
     /** Asks Raft; {@code otherwise} before this server takes part in a cluster. */
-    private <T> T ofRaft(Function<JraftConsensus, T> question, T otherwise) {
-        JraftConsensus now = raft;
+    private <T> T ofRaft(Function<JraftNode, T> question, T otherwise) {
+        JraftNode now = raft;
         return now == null ? otherwise : question.apply(now);
     }
 
@@ -438,12 +438,12 @@ public final class ClusterConsensus implements Consensus {
     @Override
     public CompletableFuture<Void> readIndex() {
         return ofRaft(
-                JraftConsensus::readIndex, CompletableFuture.failedFuture(ApiException.noLeader()));
+                JraftNode::readIndex, CompletableFuture.failedFuture(ApiException.noLeader()));
     }
 
     @Override
     public boolean isReadyLeader() {
-        return ofRaft(JraftConsensus::isReadyLeader, false);
+        return ofRaft(JraftNode::isReadyLeader, false);
     }
 
     @Override
@@ -459,7 +459,7 @@ public final class ClusterConsensus implements Consensus {
 
     @Override
     public long lastContactMillis() {
-        return ofRaft(JraftConsensus::lastContactMillis, NEVER);
+        return ofRaft(JraftNode::lastContactMillis, NEVER);
     }
 
     @Override
@@ -495,8 +495,8 @@ public final class ClusterConsensus implements Consensus {
         voters.transfer(leading(), id);
     }
 
-    private JraftConsensus leading() {
-        JraftConsensus now = raft;
+    private JraftNode leading() {
+        JraftNode now = raft;
         if (now == null || !now.isLeader()) {
             throw ApiException.noLeader();
         }
@@ -506,7 +506,7 @@ public final class ClusterConsensus implements Consensus {
     @Override
     public SortedMap<String, String> stats() {
         return ofRaft(
-                JraftConsensus::stats,
+                JraftNode::stats,
                 new TreeMap<>(Map.of("raft_id", disk.raftId(), "state", "Follower")));
     }
 
@@ -515,7 +515,7 @@ public final class ClusterConsensus implements Consensus {
         closed = true;
         thread.interrupt();
         monitor.close();
-        JraftConsensus now = raft;
+        JraftNode now = raft;
         if (now != null) {
             now.close();
         }

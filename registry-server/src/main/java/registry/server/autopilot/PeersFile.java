@@ -8,9 +8,9 @@ import java.util.UUID;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.Json;
-import registry.common.net.IpText;
+import registry.common.net.IpAddresses;
 import registry.server.config.ServerConfig;
-import registry.server.raft.RaftDisk;
+import registry.server.raft.RaftStorage;
 
 /**
  * Recovery of a cluster that has lost most of its servers for good. As for Consul, an operator
@@ -29,12 +29,12 @@ final class PeersFile {
      *
      * @throws IOException when the file is not usable; nothing has been changed
      */
-    static void apply(RaftDisk disk, ServerConfig config) throws IOException {
+    static void apply(RaftStorage disk, ServerConfig config) throws IOException {
         Path file = config.dataDir().resolve("raft").resolve("peers.json");
         if (!Files.exists(file)) {
             return;
         }
-        String address = IpText.withPort(config.address(), config.rpcPort());
+        String address = IpAddresses.withPort(config.address(), config.rpcPort());
         if (!namesOnly(address, config.nodeId(), Json.mapper().readTree(file.toFile()))) {
             throw new IOException(
                     "%s must name this server alone, as [{\"id\": \"%s\", \"address\": \"%s\"}]; start the others with empty data directories"

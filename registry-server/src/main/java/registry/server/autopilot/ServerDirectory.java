@@ -12,12 +12,12 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import registry.common.net.IpText;
+import registry.common.net.IpAddresses;
 import registry.server.config.ServerConfig;
-import registry.server.leader.Members;
-import registry.server.leader.Members.State;
+import registry.server.leader.MembershipView;
+import registry.server.leader.MembershipView.State;
 import registry.server.raft.Consensus.Peer;
-import registry.server.raft.RaftDisk;
+import registry.server.raft.RaftStorage;
 
 /**
  * Maps Raft IDs to nodes and addresses.
@@ -30,14 +30,14 @@ import registry.server.raft.RaftDisk;
 final class ServerDirectory {
     private final ServerConfig config;
     private final String address;
-    private final RaftDisk disk;
-    private final Members members;
+    private final RaftStorage disk;
+    private final MembershipView members;
 
     /** The last identity that each server of this cluster reported, by Raft ID. */
     private final Map<String, ServerIdentity> verified = new ConcurrentHashMap<>();
 
     /** The gossip member of each Raft ID, also after gossip has forgotten a verified server. */
-    private final Map<String, Members.Peer> seen = new ConcurrentHashMap<>();
+    private final Map<String, MembershipView.Peer> seen = new ConcurrentHashMap<>();
 
     private volatile boolean changed = true;
 
@@ -47,9 +47,9 @@ final class ServerDirectory {
     /** The thread of the last write of {@link #kept}. Guarded by this. */
     private @Nullable Thread writer;
 
-    ServerDirectory(ServerConfig config, RaftDisk disk, Members members) {
+    ServerDirectory(ServerConfig config, RaftStorage disk, MembershipView members) {
         this.config = config;
-        this.address = IpText.withPort(config.address(), config.rpcPort());
+        this.address = IpAddresses.withPort(config.address(), config.rpcPort());
         this.disk = disk;
         this.members = members;
         this.kept = disk.addresses();
@@ -69,9 +69,9 @@ final class ServerDirectory {
         kept.keySet().forEach(raftId -> addresses.add(addressOf(raftId)));
         // If this server runs on a copy of a disk, the original is not in the member table.
         members.rival()
-                .filter(Members.Peer::server)
-                .ifPresent(
-                        rival -> addresses.add(IpText.withPort(rival.address(), rival.rpcPort())));
+                .filter(MembershipView.Peer::server)
+                .ifPresent(rival ->
+                        addresses.add(IpAddresses.withPort(rival.address(), rival.rpcPort())));
         addresses.removeAll(List.of(address, ""));
         return addresses;
     }
@@ -128,11 +128,11 @@ final class ServerDirectory {
      * another verified server is left out, and the facts of a verified server replace those from
      * gossip.
      */
-    List<Voters.Candidate> candidates() {
+    List<VoterChangePlanner.Candidate> candidates() {
         changed = false;
-        List<Voters.Candidate> candidates = new ArrayList<>();
-        for (Members.Peer gossiped : members.all()) {
-            String raftId = ServerFacts.of(gossiped).map(ServerFacts::raftId).orElse("");
+        List<VoterChangePlanner.Candidate> candidates = new ArrayList<>();
+        for (MembershipView.Peer gossiped : members.all()) {
+            String raftId = ServerMetadata.of(gossiped).map(ServerMetadata::raftId).orElse("");
             ServerIdentity server = verified.get(raftId);
             if (raftId.isEmpty()
                     || server != null
@@ -140,8 +140,10 @@ final class ServerDirectory {
                                     && server.name().equals(gossiped.name()))) {
                 continue;
             }
-            Members.Peer member = server == null ? gossiped : withFacts(gossiped, server.facts());
-            candidates.add(new Voters.Candidate(member, ServerFacts.of(member.facts())));
+            MembershipView.Peer member =
+                    server == null ? gossiped : withFacts(gossiped, server.facts());
+            candidates.add(
+                    new VoterChangePlanner.Candidate(member, ServerMetadata.of(member.facts())));
             seen.merge(raftId, member, ServerDirectory::better);
         }
         Set<String> listed =
@@ -156,8 +158,9 @@ final class ServerDirectory {
         return List.copyOf(candidates);
     }
 
-    private static Members.Peer withFacts(Members.Peer member, SortedMap<String, String> facts) {
-        return new Members.Peer(
+    private static MembershipView.Peer withFacts(
+            MembershipView.Peer member, SortedMap<String, String> facts) {
+        return new MembershipView.Peer(
                 member.id(),
                 member.name(),
                 member.address(),
@@ -169,7 +172,7 @@ final class ServerDirectory {
     }
 
     /** Prefers the live member, because a renamed server stays listed under its old name. */
-    private static Members.Peer better(Members.Peer known, Members.Peer said) {
+    private static MembershipView.Peer better(MembershipView.Peer known, MembershipView.Peer said) {
         return known.state() == State.ALIVE
                         && said.state() != State.ALIVE
                         && !known.id().equals(said.id())
@@ -177,7 +180,7 @@ final class ServerDirectory {
                 : said;
     }
 
-    Members.@Nullable Peer member(String raftId) {
+    MembershipView.@Nullable Peer member(String raftId) {
         if (changed) {
             candidates();
         }
@@ -187,13 +190,15 @@ final class ServerDirectory {
     /** Returns a server's verified or stored address, or null if it has neither. */
     @Nullable InetSocketAddress at(String raftId) {
         ServerIdentity server = verified.get(raftId);
-        return server == null ? kept.get(raftId) : IpText.socketAddress(server.address());
+        return server == null ? kept.get(raftId) : IpAddresses.socketAddress(server.address());
     }
 
     /** Returns the address of {@link #at} as {@code ip:port}, or an empty string. */
     String addressOf(String raftId) {
         InetSocketAddress at = at(raftId);
-        return at == null ? "" : IpText.withPort(IpText.shortest(at.getAddress()), at.getPort());
+        return at == null
+                ? ""
+                : IpAddresses.withPort(IpAddresses.shortest(at.getAddress()), at.getPort());
     }
 
     /**
@@ -250,7 +255,7 @@ final class ServerDirectory {
             return new Peer(
                     server.nodeId(), server.name(), server.address(), peer.leader(), peer.voter());
         }
-        Members.Peer member = member(peer.id());
+        MembershipView.Peer member = member(peer.id());
         String stored = addressOf(peer.id());
         if (member == null) {
             return new Peer(peer.id(), "", stored, peer.leader(), peer.voter());
@@ -258,7 +263,9 @@ final class ServerDirectory {
         return new Peer(
                 member.id(),
                 member.name(),
-                stored.isEmpty() ? IpText.withPort(member.address(), member.rpcPort()) : stored,
+                stored.isEmpty()
+                        ? IpAddresses.withPort(member.address(), member.rpcPort())
+                        : stored,
                 peer.leader(),
                 peer.voter());
     }

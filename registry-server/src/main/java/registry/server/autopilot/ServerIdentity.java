@@ -34,8 +34,8 @@ public record ServerIdentity(
         return serverFacts().raftId();
     }
 
-    ServerFacts serverFacts() {
-        return ServerFacts.of(facts);
+    ServerMetadata serverFacts() {
+        return ServerMetadata.of(facts);
     }
 
     /** Returns this server's claim that its cluster replaces the given one, if it makes one. */

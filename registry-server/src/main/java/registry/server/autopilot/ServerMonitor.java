@@ -14,14 +14,14 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.Json;
-import registry.common.net.IpText;
-import registry.common.util.Bytes;
+import registry.common.net.IpAddresses;
+import registry.common.util.ByteArrays;
 import registry.rpc.encryption.Admission.Role;
-import registry.server.leader.Members;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
 import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
+import registry.server.leader.MembershipView;
 
 /**
  * Requests the {@link ServerIdentity} of the servers at a set of addresses. The protocol works
@@ -89,22 +89,22 @@ public final class ServerMonitor implements AutoCloseable {
      * that have left are omitted. If there are too many, servers at join addresses come first, then
      * live servers.
      */
-    public static Map<String, Members.State> proposedAddresses(Members members) {
+    public static Map<String, MembershipView.State> proposedAddresses(MembershipView members) {
         Set<String> joinTargets = members.joinTargets();
-        Map<String, Members.State> addresses = new HashMap<>();
+        Map<String, MembershipView.State> addresses = new HashMap<>();
         members.all().stream()
                 .filter(member ->
                         member.server()
                                 && member.rpcPort() > 0
-                                && member.state() != Members.State.LEFT)
+                                && member.state() != MembershipView.State.LEFT)
                 .sorted(
-                        Comparator.comparing(
-                                        (Members.Peer member) -> !joinTargets.contains(member.id()))
-                                .thenComparing(Members.Peer::state))
+                        Comparator.comparing((MembershipView.Peer member) ->
+                                        !joinTargets.contains(member.id()))
+                                .thenComparing(MembershipView.Peer::state))
                 .limit(MAX_ADDRESSES)
                 .forEach(member ->
                         addresses.putIfAbsent(
-                                IpText.withPort(member.address(), member.rpcPort()),
+                                IpAddresses.withPort(member.address(), member.rpcPort()),
                                 member.state()));
         return addresses;
     }
@@ -151,7 +151,7 @@ public final class ServerMonitor implements AutoCloseable {
         private volatile @Nullable Received latest;
 
         Target(String address) {
-            InetSocketAddress at = IpText.socketAddress(address);
+            InetSocketAddress at = IpAddresses.socketAddress(address);
             dialer =
                     transport.dial(
                             "", protocol(nodeId, this), () -> at, MAX_RECONNECT_DELAY_MILLIS);
@@ -174,7 +174,7 @@ public final class ServerMonitor implements AutoCloseable {
             }
             long requestedAt = System.nanoTime();
             connection
-                    .call(IDENTIFY, Bytes.NONE, REQUEST_TIMEOUT_MILLIS, 0)
+                    .call(IDENTIFY, ByteArrays.NONE, REQUEST_TIMEOUT_MILLIS, 0)
                     .thenAccept(body ->
                             receive(
                                     connection,

@@ -17,17 +17,17 @@ import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.api.AutopilotConfig;
 import registry.server.config.ServerConfig;
-import registry.server.leader.Members;
-import registry.server.leader.Members.State;
+import registry.server.leader.MembershipView;
+import registry.server.leader.MembershipView.State;
 import registry.server.raft.Consensus;
 import registry.server.raft.Consensus.Peer;
-import registry.server.raft.JraftConsensus;
+import registry.server.raft.JraftNode;
 import registry.server.raft.MemberChange;
-import registry.server.raft.RaftDisk;
+import registry.server.raft.RaftStorage;
 
 /**
- * Changes the members of the group, as its leader, by the rules of {@link Voters}, and hands
- * leadership to another voter: by an operator's wish, or before this server leaves.
+ * Changes the members of the group, as its leader, by the rules of {@link VoterChangePlanner}, and
+ * hands leadership to another voter: by an operator's wish, or before this server leaves.
  */
 final class VoterManager {
     private static final long LEAVE_SECONDS = 5;
@@ -43,7 +43,7 @@ final class VoterManager {
 
     private static final Logger log = LoggerFactory.getLogger(VoterManager.class);
 
-    private final RaftDisk disk;
+    private final RaftStorage disk;
     private final ServerDirectory directory;
     private final Duration deadServerDelay;
     private volatile AutopilotConfig autopilot;
@@ -57,7 +57,7 @@ final class VoterManager {
     /** The last log index at the previous call of {@link #transferIfDiskStalled}. */
     private long previousLastIndex = Long.MAX_VALUE;
 
-    VoterManager(RaftDisk disk, ServerDirectory directory, ServerConfig config) {
+    VoterManager(RaftStorage disk, ServerDirectory directory, ServerConfig config) {
         this.disk = disk;
         this.directory = directory;
         this.deadServerDelay = config.options().deadServerDelay();
@@ -84,7 +84,7 @@ final class VoterManager {
      * Nobody else can write while no server reaches the leader's port, as behind a firewall.
      * Another server leads then, if it reaches a quorum without this one.
      */
-    private void handOverIfUnreached(JraftConsensus leading) {
+    private void handOverIfUnreached(JraftNode leading) {
         if (!leading.members().reachedBy().isEmpty()) {
             keepFor(UNREACHED_SECONDS);
         } else if (System.nanoTime() - handOverAt > 0
@@ -95,7 +95,7 @@ final class VoterManager {
     }
 
     private boolean reachesQuorum(String other, Set<String> voters) {
-        Members.Peer member = directory.member(other);
+        MembershipView.Peer member = directory.member(other);
         String unreached = member == null ? "" : member.facts().getOrDefault(UNREACHED, "");
         var reached = new HashSet<>(voters);
         reached.remove(disk.raftId());
@@ -112,7 +112,7 @@ final class VoterManager {
      *
      * @return whether a transfer has started
      */
-    private boolean transferIfDiskStalled(JraftConsensus leading) {
+    private boolean transferIfDiskStalled(JraftNode leading) {
         long index = previousLastIndex;
         previousLastIndex = leading.members().lastAppendedIndex();
         if (!disk.isStalled()) {
@@ -132,12 +132,12 @@ final class VoterManager {
     }
 
     private boolean reportsStalledDisk(String raftId) {
-        Members.Peer member = directory.member(raftId);
-        return member != null && member.facts().containsKey(Members.DISK_STALLED);
+        MembershipView.Peer member = directory.member(raftId);
+        return member != null && member.facts().containsKey(MembershipView.DISK_STALLED);
     }
 
     /** Makes the next membership changes. Returns true if there were any, as more may follow. */
-    boolean change(JraftConsensus leading) {
+    boolean change(JraftNode leading) {
         if (transferIfDiskStalled(leading)) {
             return false;
         }
@@ -150,9 +150,9 @@ final class VoterManager {
             long since = readySince.computeIfAbsent(learner, id -> now);
             readyFor.put(learner, Duration.ofNanos(now - since));
         }
-        Voters group = group(leading, readyFor);
+        VoterChangePlanner group = group(leading, readyFor);
         List<MemberChange> changes =
-                group.next(candidates(group), disk.clusterId(), RaftDisk::isOf);
+                group.next(candidates(group), disk.clusterId(), RaftStorage::isOf);
         for (MemberChange change : changes) {
             if (change instanceof MemberChange.AddVoter promoted) {
                 leading.members().change(new MemberChange.RemoveLearner(promoted.raftId()));
@@ -168,7 +168,7 @@ final class VoterManager {
     }
 
     /** Leaves out newcomers that are known only from gossip. */
-    private List<Voters.Candidate> candidates(Voters group) {
+    private List<VoterChangePlanner.Candidate> candidates(VoterChangePlanner group) {
         return directory.candidates().stream()
                 .filter(candidate -> {
                     String raftId = candidate.facts().raftId();
@@ -179,7 +179,7 @@ final class VoterManager {
                 .toList();
     }
 
-    void remove(JraftConsensus leading, String raftId) {
+    void remove(JraftNode leading, String raftId) {
         if (!group(leading, Map.of()).canDoWithout(raftId)) {
             throw ApiException.refused(
                     "the remaining servers that answer are no quorum without it");
@@ -187,8 +187,8 @@ final class VoterManager {
         leading.members().change(new MemberChange.RemoveVoter(raftId));
     }
 
-    private Voters group(JraftConsensus leading, Map<String, Duration> ready) {
-        return new Voters(
+    private VoterChangePlanner group(JraftNode leading, Map<String, Duration> ready) {
+        return new VoterChangePlanner(
                 disk.raftId(),
                 ids(leading, true),
                 leading.members().aliveVoters(),
@@ -200,7 +200,7 @@ final class VoterManager {
                 deadServerDelay);
     }
 
-    static Set<String> ids(JraftConsensus of, boolean voters) {
+    static Set<String> ids(JraftNode of, boolean voters) {
         return of.members().peers().stream()
                 .filter(peer -> peer.voter() == voters)
                 .map(Peer::id)
@@ -208,7 +208,7 @@ final class VoterManager {
     }
 
     /** {@code id} may be a raft id, too; see {@link Consensus#transferLeadership}. */
-    void transfer(JraftConsensus leading, String id) {
+    void transfer(JraftNode leading, String id) {
         if (id.equals(directory.named(disk.raftId()).id()) || id.equals(disk.raftId())) {
             throw ApiException.refused("server \"%s\" leads already", id);
         }
@@ -231,7 +231,7 @@ final class VoterManager {
         }
     }
 
-    void handOver(JraftConsensus leading) {
+    void handOver(JraftNode leading) {
         if (ids(leading, true).size() < 2) {
             return;
         }
@@ -246,17 +246,17 @@ final class VoterManager {
     }
 
     /** While it hands over, this server is no leader any more and names itself as such. */
-    private boolean anotherLeads(JraftConsensus here) {
+    private boolean anotherLeads(JraftNode here) {
         String leader = here.members().leaderId();
         return !here.isLeader() && !leader.isEmpty() && !leader.equals(disk.raftId());
     }
 
     /** False when no voter that answers is fit for it. */
-    private boolean transferToSome(JraftConsensus leading, Predicate<String> fit) {
+    private boolean transferToSome(JraftNode leading, Predicate<String> fit) {
         Set<String> others = new TreeSet<>(leading.members().aliveVoters());
         others.remove(disk.raftId());
         others.removeIf(other -> {
-            Members.Peer member = directory.member(other);
+            MembershipView.Peer member = directory.member(other);
             return (member != null && member.state() != State.ALIVE)
                     || reportsStalledDisk(other)
                     || !fit.test(other);
@@ -272,7 +272,7 @@ final class VoterManager {
         return false;
     }
 
-    void awaitRelease(JraftConsensus leaving) {
+    void awaitRelease(JraftNode leaving) {
         leaving.members().sayLeaving();
         await(() -> {
             Set<String> voters = ids(leaving, true);

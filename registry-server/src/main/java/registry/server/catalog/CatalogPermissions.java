@@ -9,8 +9,8 @@ import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
 import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Right;
 import registry.server.state.Keys;
 import registry.server.state.State;
 
@@ -62,7 +62,7 @@ public final class CatalogPermissions {
         writeNode(state, caller, name);
         Node holder = id.isEmpty() ? null : CatalogTable.nodeById(state, id);
         if (holder != null) {
-            caller.require(Right.write(Resource.NODE, holder.node()), name);
+            caller.require(Permission.write(Resource.NODE, holder.node()), name);
         }
     }
 
@@ -116,7 +116,7 @@ public final class CatalogPermissions {
 
     private static void writeInstance(State state, Authorizer caller, Instance instance) {
         NodeService service = instance.service();
-        caller.require(Right.write(Resource.SERVICE, service.service()), service.id());
+        caller.require(Permission.write(Resource.SERVICE, service.service()), service.id());
         writeService(state, caller, service.service());
     }
 
@@ -124,19 +124,20 @@ public final class CatalogPermissions {
      * @param asked how the request names the node
      */
     public static void readNode(State state, Authorizer caller, String name, String asked) {
-        caller.require(Right.read(Resource.NODE, CatalogTable.spelled(state, name)), asked);
+        caller.require(Permission.read(Resource.NODE, CatalogTable.spelled(state, name)), asked);
     }
 
     private static void writeNode(State state, Authorizer caller, String name) {
-        caller.require(Right.write(Resource.NODE, CatalogTable.spelled(state, name)), name);
+        caller.require(Permission.write(Resource.NODE, CatalogTable.spelled(state, name)), name);
     }
 
     /** Instances whose names differ only in case are one service, which needs the right of each. */
     private static void writeService(State state, Authorizer caller, String name) {
-        caller.require(Right.write(Resource.SERVICE, name));
+        caller.require(Permission.write(Resource.SERVICE, name));
         for (Instance instance : CatalogTable.instancesOf(state, name)) {
             if (!instance.service().service().equals(name)) {
-                caller.require(Right.write(Resource.SERVICE, instance.service().service()), name);
+                caller.require(
+                        Permission.write(Resource.SERVICE, instance.service().service()), name);
             }
         }
     }
@@ -152,11 +153,12 @@ public final class CatalogPermissions {
         }
         Instance instance =
                 serviceId.isEmpty() ? null : CatalogTable.instance(state, target.node(), serviceId);
-        Right ofNode = Right.write(Resource.NODE, CatalogTable.spelled(state, target.node()));
+        Permission ofNode =
+                Permission.write(Resource.NODE, CatalogTable.spelled(state, target.node()));
         caller.requireEither(
                 instance == null
                         ? ofNode
-                        : Right.write(Resource.SERVICE, instance.service().service()),
+                        : Permission.write(Resource.SERVICE, instance.service().service()),
                 ofNode,
                 instance == null
                         ? target.node()

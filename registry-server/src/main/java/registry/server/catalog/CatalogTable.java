@@ -14,8 +14,9 @@ import registry.server.state.TableDef;
 
 /** Nodes, instances and checks: their tables, and what is read of them. */
 public final class CatalogTable {
-    static final TableDef.Grouping<Node> BY_ID =
-            new TableDef.Grouping<>(node -> node.id().isEmpty() ? null : Keys.fold(node.id()));
+    static final TableDef.SecondaryIndex<Node> BY_ID =
+            new TableDef.SecondaryIndex<>(
+                    node -> node.id().isEmpty() ? null : Keys.fold(node.id()));
 
     public static final TableDef<Node> NODES =
             TableDef.of("nodes", Node.class, node -> Keys.fold(node.node()), List.of(BY_ID))
@@ -24,8 +25,8 @@ public final class CatalogTable {
                                     node.withIndexes(node.createIndex(), into.index()),
                             IndexKeys.NODES);
 
-    public static final TableDef.Grouping<Instance> BY_NAME =
-            new TableDef.Grouping<>(Instance::name);
+    public static final TableDef.SecondaryIndex<Instance> BY_NAME =
+            new TableDef.SecondaryIndex<>(Instance::name);
 
     public static final TableDef<Instance> INSTANCES =
             TableDef.of("services", Instance.class, Instance::key, List.of(BY_NAME))
@@ -41,12 +42,12 @@ public final class CatalogTable {
                             IndexKeys.EXTINCTION);
 
     /** Checks by what they are bound to; those of a node itself have an empty service id. */
-    static final TableDef.Grouping<HealthCheck> BY_INSTANCE =
-            new TableDef.Grouping<>(
+    static final TableDef.SecondaryIndex<HealthCheck> BY_INSTANCE =
+            new TableDef.SecondaryIndex<>(
                     check -> Keys.join(Keys.fold(check.node()), Keys.fold(check.serviceId())));
 
-    static final TableDef.Grouping<HealthCheck> BY_SERVICE =
-            new TableDef.Grouping<>(
+    static final TableDef.SecondaryIndex<HealthCheck> BY_SERVICE =
+            new TableDef.SecondaryIndex<>(
                     check -> check.serviceId().isEmpty() ? null : Keys.fold(check.serviceName()));
 
     public static final TableDef<HealthCheck> CHECKS =

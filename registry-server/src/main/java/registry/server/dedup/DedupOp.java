@@ -1,8 +1,7 @@
 package registry.server.dedup;
-import registry.rpc.CurrentWrite;
 
 import registry.rpc.RequestId;
-
+import registry.rpc.WriteContext;
 import registry.server.state.Op;
 import registry.server.state.Tx;
 
@@ -14,8 +13,8 @@ import registry.server.state.Tx;
 public record DedupOp(RequestId id, int part, Op op) implements Op {
     /** Returns the command with the current write's request ID, or unchanged if there is none. */
     public static Op wrap(Op op) {
-        RequestId id = CurrentWrite.id();
-        return id == null ? op : new DedupOp(id, CurrentWrite.nextPart(), op);
+        RequestId id = WriteContext.id();
+        return id == null ? op : new DedupOp(id, WriteContext.nextPart(), op);
     }
 
     @Override

@@ -1,7 +1,5 @@
 package registry.server.dedup;
 
-import registry.rpc.RequestId;
-
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -9,6 +7,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import registry.api.ApiException;
+import registry.rpc.RequestId;
 import registry.server.state.State;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
@@ -29,8 +28,8 @@ import registry.server.state.Tx;
  */
 public final class DedupTable {
     /** The results by client. Snapshots that users save do not contain this table. */
-    public static final TableDef<ClientAnswers> CLIENTS =
-            TableDef.of("once-clients", ClientAnswers.class, ClientAnswers::id, List.of());
+    public static final TableDef<CachedResults> CLIENTS =
+            TableDef.of("once-clients", CachedResults.class, CachedResults::id, List.of());
 
     static final int MAX_CLIENTS = 4096;
     static final int MAX_CLIENT_BYTES = 512 << 10;
@@ -50,26 +49,29 @@ public final class DedupTable {
     /** Longer than a client retries a write. */
     private static final long IDLE_MILLIS = 10 * 60 * 1000L;
 
-    private static final Comparator<ClientAnswers> LEAST_RECENT_FIRST =
-            Comparator.comparingLong(ClientAnswers::time).thenComparing(ClientAnswers::id);
+    private static final Comparator<CachedResults> LEAST_RECENT_FIRST =
+            Comparator.comparingLong(CachedResults::time).thenComparing(CachedResults::id);
 
     private DedupTable() {}
 
     /** Returns the command's result. A rejection is returned, not thrown, because it is stored. */
     static Object apply(Tx tx, DedupOp once) {
         RequestId id = once.id();
-        if (id.oldest() < 0 || id.number() < id.oldest() || id.number() - id.oldest() >= RequestId.WINDOW) {
-            throw ApiException.refused("this client waits for more than %d writes", RequestId.WINDOW);
+        if (id.oldest() < 0
+                || id.number() < id.oldest()
+                || id.number() - id.oldest() >= RequestId.WINDOW) {
+            throw ApiException.refused(
+                    "this client waits for more than %d writes", RequestId.WINDOW);
         }
-        ClientAnswers known = tx.get(CLIENTS, id.client());
-        ClientAnswers client =
+        CachedResults known = tx.get(CLIENTS, id.client());
+        CachedResults client =
                 known == null
-                        ? new ClientAnswers(id.client(), id.oldest(), tx.time(), 0, List.of())
+                        ? new CachedResults(id.client(), id.oldest(), tx.time(), 0, List.of())
                         : known;
         if (id.number() < client.oldest()) {
             throw ApiException.refused("this write was answered before, it came too late");
         }
-        for (ClientAnswers.Done done : client.done()) {
+        for (CachedResults.Done done : client.done()) {
             if (done.number() == id.number() && done.part() == once.part()) {
                 return done.result().replay();
             }
@@ -84,7 +86,7 @@ public final class DedupTable {
         if (known == null) {
             makeRoomForClient(tx);
         }
-        ClientAnswers updated = with(client, once, StoredResult.of(result), tx.time());
+        CachedResults updated = with(client, once, StoredResult.of(result), tx.time());
         if (updated.bytes() > SMALL_CLIENT_BYTES && !makeRoomForBytes(tx, updated)) {
             // The exception undoes the command, so no outcome has to be stored.
             throw new ApiException(
@@ -97,7 +99,7 @@ public final class DedupTable {
 
     /** Returns the error that reports the stored outcome of a write, if it has one. */
     public static Optional<ApiException> outcome(State state, RequestId id) {
-        ClientAnswers client = state.table(CLIENTS).get(id.client());
+        CachedResults client = state.table(CLIENTS).get(id.client());
         return client == null
                 ? Optional.empty()
                 : client.done().reversed().stream()
@@ -106,12 +108,12 @@ public final class DedupTable {
                         .map(done -> done.result().error());
     }
 
-    private static ClientAnswers with(
-            ClientAnswers client, DedupOp once, StoredResult result, long time) {
+    private static CachedResults with(
+            CachedResults client, DedupOp once, StoredResult result, long time) {
         long oldest = Math.max(client.oldest(), once.id().oldest());
-        var done = new ArrayList<ClientAnswers.Done>(client.done().size() + 1);
+        var done = new ArrayList<CachedResults.Done>(client.done().size() + 1);
         int bytes = 0;
-        for (ClientAnswers.Done kept : client.done()) {
+        for (CachedResults.Done kept : client.done()) {
             if (kept.number() >= oldest) {
                 done.add(kept);
                 bytes += kept.result().bytes();
@@ -119,8 +121,8 @@ public final class DedupTable {
         }
         StoredResult stored =
                 bytes + result.bytes() > MAX_CLIENT_BYTES ? result.outcomeOnly() : result;
-        done.add(new ClientAnswers.Done(once.id().number(), once.part(), stored));
-        return new ClientAnswers(client.id(), oldest, time, bytes + stored.bytes(), done);
+        done.add(new CachedResults.Done(once.id().number(), once.part(), stored));
+        return new CachedResults(client.id(), oldest, time, bytes + stored.bytes(), done);
     }
 
     private static void makeRoomForClient(Tx tx) {
@@ -128,7 +130,7 @@ public final class DedupTable {
                 .filter(client -> client.time() + CLIENT_TTL_MILLIS < tx.time())
                 .toList()
                 .forEach(client -> tx.delete(CLIENTS, client.id()));
-        Collection<ClientAnswers> remaining = tx.table(CLIENTS).rows().values();
+        Collection<CachedResults> remaining = tx.table(CLIENTS).rows().values();
         if (remaining.size() >= MAX_CLIENTS) {
             tx.delete(CLIENTS, Collections.min(remaining, LEAST_RECENT_FIRST).id());
         }
@@ -141,8 +143,8 @@ public final class DedupTable {
      *
      * @return whether the updated client fits
      */
-    private static boolean makeRoomForBytes(Tx tx, ClientAnswers updated) {
-        List<ClientAnswers> large =
+    private static boolean makeRoomForBytes(Tx tx, CachedResults updated) {
+        List<CachedResults> large =
                 tx.table(CLIENTS).rows().values().stream()
                         .filter(client ->
                                 client.bytes() > SMALL_CLIENT_BYTES
@@ -151,15 +153,15 @@ public final class DedupTable {
                         .toList();
         long excess =
                 updated.bytes()
-                        + large.stream().mapToLong(ClientAnswers::bytes).sum()
+                        + large.stream().mapToLong(CachedResults::bytes).sum()
                         - MAX_LARGE_CLIENTS_BYTES;
         for (int i = 0; i < large.size() && excess > 0; i++) {
-            ClientAnswers client = large.get(i);
+            CachedResults client = large.get(i);
             excess -= client.bytes();
             if (client.time() + IDLE_MILLIS < tx.time()) {
                 tx.delete(CLIENTS, client.id());
             } else {
-                ClientAnswers shrunk = outcomesOnly(client);
+                CachedResults shrunk = outcomesOnly(client);
                 tx.put(CLIENTS, shrunk);
                 excess += shrunk.bytes() > SMALL_CLIENT_BYTES ? shrunk.bytes() : 0;
             }
@@ -167,14 +169,14 @@ public final class DedupTable {
         return excess <= 0;
     }
 
-    private static ClientAnswers outcomesOnly(ClientAnswers client) {
-        List<ClientAnswers.Done> done =
+    private static CachedResults outcomesOnly(CachedResults client) {
+        List<CachedResults.Done> done =
                 client.done().stream()
                         .map(each ->
-                                new ClientAnswers.Done(
+                                new CachedResults.Done(
                                         each.number(), each.part(), each.result().outcomeOnly()))
                         .toList();
-        return new ClientAnswers(
+        return new CachedResults(
                 client.id(),
                 client.oldest(),
                 client.time(),

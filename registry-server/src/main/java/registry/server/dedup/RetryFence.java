@@ -1,11 +1,10 @@
 package registry.server.dedup;
 
-import registry.rpc.CurrentWrite;
-import registry.rpc.RequestId;
-
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import registry.api.ApiException;
+import registry.rpc.RequestId;
+import registry.rpc.WriteContext;
 import registry.server.state.Op;
 import registry.server.state.State;
 
@@ -29,7 +28,7 @@ public record RetryFence(Supplier<State> state, Consumer<Op> log) {
      * @throws ApiException the outcome of an earlier attempt, or an unknown outcome
      */
     public void confirm(ApiException rejection, boolean mayUseLog) {
-        RequestId id = CurrentWrite.unloggedRetry().orElse(null);
+        RequestId id = WriteContext.unloggedRetry().orElse(null);
         if (id == null) {
             return;
         }

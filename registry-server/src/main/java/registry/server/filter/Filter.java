@@ -79,8 +79,8 @@ public final class Filter {
 
     private static Predicate<Object> compile(String text, Class<?> type) {
         try {
-            return test(Parser.parse(text), Json.mapper().constructType(type));
-        } catch (Parser.Refusal e) {
+            return test(FilterParser.parse(text), Json.mapper().constructType(type));
+        } catch (FilterParser.FilterSyntaxException e) {
             throw ApiException.refused(REFUSED + e.text());
         }
     }
@@ -100,7 +100,7 @@ public final class Filter {
     }
 
     private static Predicate<Object> test(Expression expression, JavaType type)
-            throws Parser.Refusal {
+            throws FilterParser.FilterSyntaxException {
         return switch (expression) {
             case Or(List<Expression> operands) -> anyReturns(true, operands, type);
             case And(List<Expression> operands) -> anyReturns(false, operands, type).negate();
@@ -111,7 +111,8 @@ public final class Filter {
 
     /** Returns a predicate that is true if any operand evaluates to {@code result}. */
     private static Predicate<Object> anyReturns(
-            boolean result, List<Expression> operands, JavaType type) throws Parser.Refusal {
+            boolean result, List<Expression> operands, JavaType type)
+            throws FilterParser.FilterSyntaxException {
         var tests = new ArrayList<Predicate<Object>>();
         for (Expression operand : operands) {
             tests.add(test(operand, type));
@@ -128,7 +129,7 @@ public final class Filter {
 
     /** The test of a record's member that stands at {@code depth} of the selector. */
     private static Predicate<Object> member(Match match, int depth, JavaType record)
-            throws Parser.Refusal {
+            throws FilterParser.FilterSyntaxException {
         AnnotatedMember member =
                 depth < match.selector().size()
                         ? MEMBERS.get(record.getRawClass()).get(match.selector().get(depth))
@@ -142,7 +143,7 @@ public final class Filter {
 
     /** The test of a value, to which the selector leads before {@code depth}. */
     private static Predicate<@Nullable Object> value(Match match, int depth, JavaType type)
-            throws Parser.Refusal {
+            throws FilterParser.FilterSyntaxException {
         boolean negated = match.negated();
         Class<?> raw = type.getRawClass();
         if (type.isMapLikeType()) {
@@ -180,7 +181,7 @@ public final class Filter {
 
     /** The keys of a map, or the value of the key that the selector has. */
     private static Predicate<@Nullable Object> map(Match match, int depth, JavaType values)
-            throws Parser.Refusal {
+            throws FilterParser.FilterSyntaxException {
         if (depth == match.selector().size()) {
             only(match, Operator.IN, Operator.IS_EMPTY);
             return value -> holds(match, value instanceof Map<?, ?> map ? map.keySet() : List.of());
@@ -195,7 +196,7 @@ public final class Filter {
 
     /** Texts in a list, or any of its records. */
     private static Predicate<@Nullable Object> collection(Match match, int depth, JavaType elements)
-            throws Parser.Refusal {
+            throws FilterParser.FilterSyntaxException {
         boolean texts = elements.hasRawClass(String.class);
         if (depth == match.selector().size()) {
             only(match, Operator.IS_EMPTY, texts ? Operator.IN : Operator.IS_EMPTY);
@@ -214,7 +215,7 @@ public final class Filter {
         return found != match.negated();
     }
 
-    private static Predicate<String> text(Match match) throws Parser.Refusal {
+    private static Predicate<String> text(Match match) throws FilterParser.FilterSyntaxException {
         String value = match.value();
         boolean negated = match.negated();
         return switch (match.operator()) {
@@ -228,17 +229,17 @@ public final class Filter {
         };
     }
 
-    private static Pattern regex(Match match) throws Parser.Refusal {
+    private static Pattern regex(Match match) throws FilterParser.FilterSyntaxException {
         try {
             return BoundedRegex.compile(match.value());
         } catch (PatternSyntaxException e) {
-            throw new Parser.Refusal(
+            throw new FilterParser.FilterSyntaxException(
                     "Failed to compile regular expression for selector \"%s\": error parsing regexp: %s: `%s`"
                             .formatted(match.selectorText(), e.getDescription(), e.getPattern()));
         }
     }
 
-    private static long number(Match match) throws Parser.Refusal {
+    private static long number(Match match) throws FilterParser.FilterSyntaxException {
         try {
             return Long.decode(match.value());
         } catch (NumberFormatException e) {
@@ -247,26 +248,29 @@ public final class Filter {
         }
     }
 
-    private static Parser.Refusal coercion(Match match, String function, String why) {
-        return new Parser.Refusal(
+    private static FilterParser.FilterSyntaxException coercion(
+            Match match, String function, String why) {
+        return new FilterParser.FilterSyntaxException(
                 "Failed to coerce value \"%s\" for selector \"%s\": strconv.%s: parsing \"%s\": %s"
                         .formatted(
                                 match.value(), match.selectorText(), function, match.value(), why));
     }
 
-    private static void only(Match match, Operator... allowed) throws Parser.Refusal {
+    private static void only(Match match, Operator... allowed)
+            throws FilterParser.FilterSyntaxException {
         if (!List.of(allowed).contains(match.operator())) {
             throw wrongOperator(match);
         }
     }
 
-    private static Parser.Refusal wrongOperator(Match match) {
-        return new Parser.Refusal(
+    private static FilterParser.FilterSyntaxException wrongOperator(Match match) {
+        return new FilterParser.FilterSyntaxException(
                 "Invalid match operator \"%s\" for selector \"%s\""
                         .formatted(match.operatorText(), match.selectorText()));
     }
 
-    private static Parser.Refusal notValid(Match match) {
-        return new Parser.Refusal("Selector \"%s\" is not valid".formatted(match.selectorText()));
+    private static FilterParser.FilterSyntaxException notValid(Match match) {
+        return new FilterParser.FilterSyntaxException(
+                "Selector \"%s\" is not valid".formatted(match.selectorText()));
     }
 }

@@ -11,13 +11,15 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
-import registry.common.os.HeapUse;
+import registry.common.os.HeapMonitor;
+import registry.server.acl.AclTables;
+import registry.server.acl.ReplicatedAclTable;
+import registry.server.autopilot.AutopilotTable;
 import registry.server.catalog.CatalogTable;
-import registry.server.catalog.HistoryTable;
+import registry.server.catalog.HealthHistoryTable;
 import registry.server.dedup.DedupTable;
 import registry.server.kv.KvOp;
 import registry.server.kv.KvTable;
-import registry.server.autopilot.AutopilotTable;
 import registry.server.preparedquery.QueryTable;
 import registry.server.raft.StateMachine;
 import registry.server.session.SessionTable;
@@ -28,8 +30,6 @@ import registry.server.state.StateCodec;
 import registry.server.state.StateStore;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
-import registry.server.acl.AclCopies;
-import registry.server.acl.AclTables;
 
 /**
  * Applies commands one by one to the state. It uses neither a clock nor random numbers: the same
@@ -46,7 +46,7 @@ public final class Fsm implements StateMachine {
                     CatalogTable.NODES,
                     CatalogTable.INSTANCES,
                     CatalogTable.CHECKS,
-                    HistoryTable.CHANGES,
+                    HealthHistoryTable.CHANGES,
                     KvTable.PAIRS,
                     KvTable.TOMBSTONES,
                     DedupTable.CLIENTS,
@@ -58,7 +58,7 @@ public final class Fsm implements StateMachine {
                     AclTables.POLICIES,
                     AclTables.ROLES,
                     AclTables.NODES,
-                    AclCopies.COPIES,
+                    ReplicatedAclTable.COPIES,
                     RestoreTable.PARTS);
 
     private record Leadership(long term, long stateMillis, long sinceNanos) {}
@@ -67,7 +67,7 @@ public final class Fsm implements StateMachine {
 
     private final StateStore store;
     private final StateCodec codec = new StateCodec(TABLES);
-    private final HeapUse heap;
+    private final HeapMonitor heap;
     private final LongSupplier nanoTime;
     private final Runnable roleChanged;
     private final Runnable stateReplaced;
@@ -88,7 +88,7 @@ public final class Fsm implements StateMachine {
             Runnable roleChanged,
             Runnable stateReplaced,
             Consumer<String> halt,
-            HeapUse heap) {
+            HeapMonitor heap) {
         this.heap = heap;
         this.store = store;
         this.nanoTime = nanoTime;
@@ -99,7 +99,7 @@ public final class Fsm implements StateMachine {
 
     @Override
     public Object apply(long index, byte[] command) {
-        String unreadable = Command.unreadable(command);
+        String unreadable = CommandCodec.unreadable(command);
         if (!unreadable.isEmpty()) {
             // Skipping it would make another state than on the servers that understand it.
             String line = "command " + index + " cannot be read: " + unreadable;
@@ -112,10 +112,10 @@ public final class Fsm implements StateMachine {
                 new Tx(
                         before,
                         before.base() + index,
-                        Command.time(command),
-                        Command.wallClock(command),
+                        CommandCodec.time(command),
+                        CommandCodec.wallClock(command),
                         TABLES,
-                        Cascade::follow);
+                        CascadingDeletes::follow);
         Object result = result(tx, command);
 
         store.commit(tx);
@@ -136,7 +136,7 @@ public final class Fsm implements StateMachine {
      * @param time of the op, in milliseconds, see {@link State#time}
      */
     public static State after(State before, long index, long time, Op op) {
-        var tx = new Tx(before, index, time, null, TABLES, Cascade::follow);
+        var tx = new Tx(before, index, time, null, TABLES, CascadingDeletes::follow);
         try {
             op.apply(tx);
             tx.settle();
@@ -148,7 +148,7 @@ public final class Fsm implements StateMachine {
 
     private Object result(Tx tx, byte[] command) {
         try {
-            Object result = Command.op(command).apply(tx);
+            Object result = CommandCodec.op(command).apply(tx);
             tx.settle();
             return result;
         } catch (ApiException refusal) {

@@ -1,12 +1,11 @@
 package registry.server.fsm;
-import registry.server.dedup.DedupOp;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.function.LongSupplier;
 import registry.api.ApiException;
-import registry.rpc.CurrentWrite;
+import registry.server.dedup.DedupOp;
 import registry.server.raft.Consensus;
 import registry.server.raft.WriteTimeout;
 import registry.server.rpc.Proposer;
@@ -31,7 +30,7 @@ public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
     }
 
     private CompletableFuture<Object> append(Op op) {
-        return consensus.propose(Command.encode(op, fsm.time(), wallMillis.getAsLong()));
+        return consensus.propose(CommandCodec.encode(op, fsm.time(), wallMillis.getAsLong()));
     }
 
     private static Object await(CompletableFuture<Object> applied) {

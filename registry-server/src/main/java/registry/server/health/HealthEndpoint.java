@@ -12,32 +12,32 @@ import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.ServiceEntry;
 import registry.api.compat.GoBool;
+import registry.rpc.RouteFlag;
+import registry.rpc.ServerRequest;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.catalog.CatalogTable;
-import registry.server.catalog.HistoryTable;
+import registry.server.catalog.HealthHistoryTable;
 import registry.server.catalog.IndexKeys;
-import registry.server.catalog.Selection;
+import registry.server.catalog.InstanceSelector;
 import registry.server.filter.Filter;
 import registry.server.rpc.ReadPlan;
-import registry.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
-import registry.rpc.Trait;
 import registry.server.state.State;
 
 /** The questions about checks and healthy instances. Source: Consul 1.9.8 */
 public final class HealthEndpoint {
     public static final List<ServerRoute<HealthEndpoint>> ROUTES =
             ServerRoute.all(
-                    Set.of(Trait.NAMESPACED, Trait.DISCOVERY),
+                    Set.of(RouteFlag.NAMESPACED, RouteFlag.DISCOVERY),
                     ServerRoute.read("/v1/health/node/", HealthEndpoint::node, "filter")
-                            .with(Trait.OF_NODE),
+                            .with(RouteFlag.OF_NODE),
                     ServerRoute.read(
                                     "/v1/health/checks/",
                                     HealthEndpoint::serviceChecks,
                                     "node-meta",
                                     "filter",
                                     "near")
-                            .with(Trait.OF_SERVICE),
+                            .with(RouteFlag.OF_SERVICE),
                     ServerRoute.read(
                             "/v1/health/state/",
                             HealthEndpoint::state,
@@ -53,7 +53,7 @@ public final class HealthEndpoint {
                                     "near",
                                     "passing",
                                     "passing-index")
-                            .with(Trait.OF_SERVICE),
+                            .with(RouteFlag.OF_SERVICE),
                     ServerRoute.read(
                             "/v1/health/connect/", HealthEndpoint::inMesh, "filter", "passing"),
                     ServerRoute.read(
@@ -104,7 +104,7 @@ public final class HealthEndpoint {
 
     private static ReadPlan checks(
             ServerRequest request, String watch, Function<State, Collection<HealthCheck>> rows) {
-        Selection selection = Selection.of(request);
+        InstanceSelector selection = InstanceSelector.of(request);
         Predicate<HealthCheck> filter = Filter.of(request.first("filter"), HealthCheck.class);
         return ReadPlan.of(
                 selection.byNode() ? List.of(watch, IndexKeys.NODES) : List.of(watch),
@@ -134,7 +134,7 @@ public final class HealthEndpoint {
     }
 
     private static ReadPlan instances(ServerRequest request, String name) {
-        Selection selection = Selection.of(request);
+        InstanceSelector selection = InstanceSelector.of(request);
         Predicate<ServiceEntry> filter = Filter.of(request.first("filter"), ServiceEntry.class);
         boolean passingOnly = passingOnly(request);
         boolean withIndex = request.has("passing-index");
@@ -192,7 +192,12 @@ public final class HealthEndpoint {
         return ReadPlan.of(
                 IndexKeys.HISTORY,
                 (state, _) ->
-                        state.table(HistoryTable.CHANGES).rows().descendingMap().values().stream()
+                        state
+                                .table(HealthHistoryTable.CHANGES)
+                                .rows()
+                                .descendingMap()
+                                .values()
+                                .stream()
                                 .filter(wanted)
                                 .limit(limit)
                                 .toList());

@@ -21,18 +21,18 @@ import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.ServiceEntry;
 import registry.api.TxnResult;
+import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
+import registry.rpc.ServerRequest;
+import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Right;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.IndexKeys;
 import registry.server.catalog.Instance;
 import registry.server.filter.Filter;
 import registry.server.kv.KvTable;
-import registry.rpc.Answer;
 import registry.server.rpc.ReadPlan;
-import registry.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
-import registry.rpc.Trait;
 import registry.server.session.SessionTable;
 import registry.server.state.Keys;
 import registry.server.state.State;
@@ -44,14 +44,15 @@ import registry.server.state.State;
 public final class UiEndpoint {
     public static final List<ServerRoute<UiEndpoint>> ROUTES =
             ServerRoute.all(
-                    Set.of(Trait.NAMESPACED),
+                    Set.of(RouteFlag.NAMESPACED),
                     ServerRoute.read("/v1/internal/ui/nodes", UiEndpoint::nodes, "filter"),
-                    ServerRoute.read("/v1/internal/ui/node/", UiEndpoint::node).with(Trait.OF_NODE),
+                    ServerRoute.read("/v1/internal/ui/node/", UiEndpoint::node)
+                            .with(RouteFlag.OF_NODE),
                     ServerRoute.read("/v1/internal/ui/services", UiEndpoint::services, "filter"),
                     ServerRoute.read("/v1/internal/ui/indexes", UiEndpoint::indexes),
                     ServerRoute.whole(
                             ServerRequest.INTERNAL_COUNTS,
-                            ServerRoute.Check.needs(Right.read(Resource.OPERATOR, "")),
+                            ServerRoute.Check.needs(Permission.read(Resource.OPERATOR, "")),
                             (_, _) -> ReadPlan.now((state, _) -> count(state))));
 
     /** A node without its datacenter and indexes, with all that is on it. */
@@ -100,7 +101,7 @@ public final class UiEndpoint {
         String name = request.name("node name");
         return query((state, _) -> {
             Node node = CatalogTable.node(state, name);
-            return node == null ? Answer.empty(404) : info(state, node);
+            return node == null ? ApiResponse.empty(404) : info(state, node);
         });
     }
 

@@ -12,17 +12,17 @@ import registry.api.KvPair;
 import registry.api.KvWrite;
 import registry.api.KvWrite.Verb;
 import registry.common.client.UrlQuery;
-import registry.common.util.Bytes;
-import registry.server.acl.policy.Access;
+import registry.common.util.ByteArrays;
+import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
+import registry.rpc.ServerRequest;
+import registry.server.acl.policy.AccessLevel;
 import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Right;
-import registry.rpc.Answer;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
-import registry.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
-import registry.rpc.Trait;
 import registry.server.state.Keys;
 import registry.server.state.State;
 
@@ -36,7 +36,7 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
 
     public static final List<ServerRoute<KvEndpoint>> ROUTES =
             ServerRoute.all(
-                    Set.of(Trait.NAMESPACED),
+                    Set.of(RouteFlag.NAMESPACED),
                     ServerRoute.read(
                             PATH,
                             KvEndpoint::check,
@@ -55,11 +55,11 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
                                     "cas",
                                     "acquire",
                                     "release")
-                            .with(Trait.VALUE_BODY, Trait.FREQUENT),
+                            .with(RouteFlag.VALUE_BODY, RouteFlag.FREQUENT),
                     ServerRoute.write("DELETE", PATH, KvEndpoint::delete, "recurse", "cas")
-                            .with(Trait.FREQUENT));
+                            .with(RouteFlag.FREQUENT));
 
-    Answer put(State state, Authorizer caller, ServerRequest request) {
+    ApiResponse put(State state, Authorizer caller, ServerRequest request) {
         refuseConflict(request, "cas", "acquire", "release");
         String key = request.name("key name");
         Verb verb = Verb.SET;
@@ -74,28 +74,28 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
             verb = Verb.UNLOCK;
             session = session(request, "release");
         }
-        caller.require(Right.write(Resource.KEY, key));
+        caller.require(Permission.write(Resource.KEY, key));
         byte[] value = request.body().length == 0 ? null : request.body();
         long flags = unsigned(request, "flags");
         return apply(
                 request, new KvWrite(verb, key, value, flags, unsigned(request, "cas"), session));
     }
 
-    Answer delete(State state, Authorizer caller, ServerRequest request) {
+    ApiResponse delete(State state, Authorizer caller, ServerRequest request) {
         refuseConflict(request, "recurse", "cas");
         if (request.has("recurse")) {
-            caller.requireBelow(Right.write(Resource.KEY, request.name()));
+            caller.requireBelow(Permission.write(Resource.KEY, request.name()));
             return apply(request, new KvWrite(Verb.DELETE_TREE, request.name(), null, 0, 0, null));
         }
         String key = request.name("key name");
-        caller.require(Right.write(Resource.KEY, key));
+        caller.require(Permission.write(Resource.KEY, key));
         Verb verb = request.has("cas") ? Verb.DELETE_CAS : Verb.DELETE;
         return apply(request, new KvWrite(verb, key, null, 0, unsigned(request, "cas"), null));
     }
 
     /** True when the key was written, locked, unlocked or deleted. */
-    private Answer apply(ServerRequest request, KvWrite write) {
-        return Answer.json(request, proposer.propose(new KvOp.Write(write)));
+    private ApiResponse apply(ServerRequest request, KvWrite write) {
+        return ApiResponse.json(request, proposer.propose(new KvOp.Write(write)));
     }
 
     private static void refuseConflict(ServerRequest request, String... exclusive) {
@@ -127,9 +127,9 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
     /** One key needs its right whether it exists or not. Of many, those without are left out. */
     void check(State state, Authorizer caller, ServerRequest request) {
         if (!request.has("keys") && !request.has("recurse")) {
-            caller.require(Right.read(Resource.KEY, request.name()));
+            caller.require(Permission.read(Resource.KEY, request.name()));
         } else if (listsKeys) {
-            caller.require(new Right(Resource.KEY, Access.LIST, request.name()));
+            caller.require(new Permission(Resource.KEY, AccessLevel.LIST, request.name()));
         }
     }
 
@@ -153,11 +153,11 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
 
     private static Object single(ServerRequest request, @Nullable KvPair pair) {
         if (pair == null) {
-            return Answer.empty(404);
+            return ApiResponse.empty(404);
         }
         if (request.has("raw")) {
             // It may be anything: a browser must not take it for a page.
-            return Answer.json(pair.value() == null ? Bytes.NONE : pair.value())
+            return ApiResponse.json(pair.value() == null ? ByteArrays.NONE : pair.value())
                     .withContentType("text/plain")
                     .with("X-Content-Type-Options", "nosniff")
                     .with("Content-Security-Policy", "sandbox");
@@ -178,7 +178,9 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
                             request.has("locked")
                                     ? KvTable.locked(state, prefix)
                                     : KvTable.list(state, prefix);
-                    return pairs.isEmpty() && !mayBeEmpty ? Answer.empty(404) : shown.apply(pairs);
+                    return pairs.isEmpty() && !mayBeEmpty
+                            ? ApiResponse.empty(404)
+                            : shown.apply(pairs);
                 });
     }
 

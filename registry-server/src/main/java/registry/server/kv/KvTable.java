@@ -13,7 +13,8 @@ public final class KvTable {
     /** Index of the newest deletion whose tombstone was removed. No prefix reports a lower one. */
     static final String REAPED = "tombstones-reaped";
 
-    static final TableDef.Grouping<KvPair> BY_SESSION = new TableDef.Grouping<>(KvPair::session);
+    static final TableDef.SecondaryIndex<KvPair> BY_SESSION =
+            new TableDef.SecondaryIndex<>(KvPair::session);
 
     public static final TableDef<KvPair> PAIRS =
             TableDef.of("kvs", KvPair.class, KvPair::key, List.of(BY_SESSION))
@@ -33,8 +34,8 @@ public final class KvTable {
 
     private static final String PENDING = "pending";
 
-    private static final TableDef.Grouping<LockDelay> BY_PHASE =
-            new TableDef.Grouping<>(delay -> delay.isPending() ? PENDING : null);
+    private static final TableDef.SecondaryIndex<LockDelay> BY_PHASE =
+            new TableDef.SecondaryIndex<>(delay -> delay.isPending() ? PENDING : null);
 
     public static final TableDef<LockDelay> DELAYS =
             TableDef.of("lock-delays", LockDelay.class, LockDelay::key, List.of(BY_PHASE))

@@ -12,15 +12,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.HealthCheck;
 import registry.api.Node;
-import registry.common.limit.LogLimit;
+import registry.common.limit.LogRateLimiter;
+import registry.server.acl.AclTables;
 import registry.server.catalog.CatalogTable;
-import registry.server.leader.Members.Peer;
+import registry.server.leader.MembershipView.Peer;
 import registry.server.raft.Consensus;
 import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.StateStore;
 import registry.server.state.StateView;
-import registry.server.acl.AclTables;
 
 /**
  * The gossip members as they apply to this cluster's catalog. Gossip can contain members of other
@@ -38,24 +38,24 @@ import registry.server.acl.AclTables;
  * <p>The first and the last rule take effect after {@link #CONFIRMATION_DELAY}, which gives the
  * real member time to refute a forged record. Only the leader's thread calls {@link #all}.
  */
-public final class CatalogMembers implements Members {
+public final class CatalogMembers implements MembershipView {
     static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(3);
 
     private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(1);
     private static final Logger log = LoggerFactory.getLogger(CatalogMembers.class);
 
-    private final Members gossip;
+    private final MembershipView gossip;
     private final StateStore store;
     private final ClusterMembers cluster;
     private final boolean aclEnabled;
     private final LongSupplier nanoTime;
-    private final LogLimit warnings = new LogLimit(Duration.ofMinutes(10));
+    private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofMinutes(10));
 
     /** Since when each member has contradicted the catalog, by name. */
     private Map<String, Long> conflictSince = Map.of();
 
     public CatalogMembers(
-            Members gossip,
+            MembershipView gossip,
             StateStore store,
             Consensus consensus,
             boolean aclEnabled,

@@ -9,7 +9,7 @@ public record ClusterMembers(Consensus consensus) {
      * Returns whether a member says that it belongs to another cluster. A client agent of a
      * predecessor is not foreign, because it is about to follow this cluster.
      */
-    public boolean isForeign(Members.Peer member) {
+    public boolean isForeign(MembershipView.Peer member) {
         String own = consensus.clusterId();
         String theirs = member.clusterId();
         if (own.isEmpty() || theirs.isEmpty() || theirs.equals(own)) {
@@ -21,9 +21,9 @@ public record ClusterMembers(Consensus consensus) {
     }
 
     /** Returns the live members of other clusters. */
-    public List<Members.Peer> foreign(List<Members.Peer> members) {
+    public List<MembershipView.Peer> foreign(List<MembershipView.Peer> members) {
         return members.stream()
-                .filter(member -> member.state() == Members.State.ALIVE && isForeign(member))
+                .filter(member -> member.state() == MembershipView.State.ALIVE && isForeign(member))
                 .toList();
     }
 }

@@ -22,7 +22,7 @@ public final class LeaderLoop implements AutoCloseable {
      * @param run gets the term and returns the longest time until its next run. The loop's thread
      *     calls it also when something may have changed, or a new term has begun; may block
      */
-    public record Duty(String name, LongFunction<Duration> run) {}
+    public record LeaderTask(String name, LongFunction<Duration> run) {}
 
     private static final Logger log = LoggerFactory.getLogger(LeaderLoop.class);
     private static final Duration RETRY = Duration.ofSeconds(1);
@@ -32,7 +32,7 @@ public final class LeaderLoop implements AutoCloseable {
 
     private final LongSupplier leadingTerm;
     private final Semaphore signals;
-    private final List<Duty> duties;
+    private final List<LeaderTask> duties;
     private final Runnable leadershipLost;
     private final Thread thread;
     private volatile boolean closed;
@@ -45,7 +45,7 @@ public final class LeaderLoop implements AutoCloseable {
     public LeaderLoop(
             LongSupplier leadingTerm,
             Semaphore signals,
-            List<Duty> duties,
+            List<LeaderTask> duties,
             Runnable leadershipLost) {
         this.leadingTerm = leadingTerm;
         this.signals = signals;
@@ -83,7 +83,7 @@ public final class LeaderLoop implements AutoCloseable {
         }
     }
 
-    private static Duration run(Duty duty, long term) {
+    private static Duration run(LeaderTask duty, long term) {
         try {
             return duty.run().apply(term);
         } catch (ApiException e) {

@@ -8,7 +8,7 @@ import java.util.concurrent.Semaphore;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import registry.api.Node;
-import registry.server.leader.Members.ProbeResult;
+import registry.server.leader.MembershipView.ProbeResult;
 import registry.server.state.Keys;
 
 /**
@@ -26,7 +26,7 @@ final class NodeProber {
 
     private static final int MAX_CONCURRENT_PROBES = 512;
 
-    private final Members members;
+    private final MembershipView members;
     private final LongSupplier nanoTime;
     private final Semaphore slots = new Semaphore(MAX_CONCURRENT_PROBES);
     private Map<String, Target> previousRound = new HashMap<>();
@@ -48,7 +48,7 @@ final class NodeProber {
         }
     }
 
-    NodeProber(Members members, LongSupplier nanoTime) {
+    NodeProber(MembershipView members, LongSupplier nanoTime) {
         this.members = members;
         this.nanoTime = nanoTime;
     }

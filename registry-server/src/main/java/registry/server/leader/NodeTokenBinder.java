@@ -5,17 +5,17 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.Node;
-import registry.common.util.BoundedCache;
 import registry.api.json.Strings;
+import registry.common.util.BoundedCache;
+import registry.server.acl.AclOp;
+import registry.server.acl.AclTables;
+import registry.server.acl.NodeToken;
+import registry.server.acl.StateTokenResolver;
 import registry.server.catalog.CatalogTable;
 import registry.server.rpc.Proposer;
 import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.StateStore;
-import registry.server.acl.AclOp;
-import registry.server.acl.AclTables;
-import registry.server.acl.NodeToken;
-import registry.server.acl.Tokens;
 
 /**
  * Binds each node to the first token that its agent announces in gossip. Another one gives no
@@ -27,12 +27,12 @@ public final class NodeTokenBinder {
 
     private final StateStore store;
     private final Proposer proposer;
-    private final Members members;
+    private final MembershipView members;
 
     /** The mismatched tokens that were logged. A member can announce any number of digests. */
     private final BoundedCache<NodeToken, Boolean> logged = new BoundedCache<>(1 << 20);
 
-    public NodeTokenBinder(StateStore store, Proposer proposer, Members members) {
+    public NodeTokenBinder(StateStore store, Proposer proposer, MembershipView members) {
         this.store = store;
         this.proposer = proposer;
         this.members = members;
@@ -40,10 +40,12 @@ public final class NodeTokenBinder {
 
     public Duration run(long term) {
         State state = store.current();
-        for (Members.Peer member : members.all()) {
-            String digest = member.facts().get(Tokens.NODE_FACT);
+        for (MembershipView.Peer member : members.all()) {
+            String digest = member.facts().get(StateTokenResolver.NODE_FACT);
             // An agent that starts announces it a moment later.
-            if (digest != null && member.state() == Members.State.ALIVE && isKnown(state, member)) {
+            if (digest != null
+                    && member.state() == MembershipView.State.ALIVE
+                    && isKnown(state, member)) {
                 bind(AclTables.boundTo(state, member.name()), new NodeToken(member.name(), digest));
             }
         }
@@ -51,7 +53,7 @@ public final class NodeTokenBinder {
     }
 
     /** Another agent may claim the name of a node that lives. */
-    private static boolean isKnown(State state, Members.Peer member) {
+    private static boolean isKnown(State state, MembershipView.Peer member) {
         Node node = CatalogTable.node(state, member.name());
         return node != null && !node.id().isEmpty() && node.id().equals(Keys.fold(member.id()));
     }

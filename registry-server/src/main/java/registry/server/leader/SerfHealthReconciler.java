@@ -22,6 +22,8 @@ import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.compat.ConsulVersion;
+import registry.server.acl.AclTables;
+import registry.server.acl.StateTokenResolver;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.IndexKeys;
@@ -30,8 +32,6 @@ import registry.server.catalog.SerfHealth;
 import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.StateStore;
-import registry.server.acl.AclTables;
-import registry.server.acl.Tokens;
 
 /**
  * Keeps the catalogue in step with gossip: members that live have a node with a passing serfHealth,
@@ -84,7 +84,7 @@ public final class SerfHealthReconciler {
 
     private final StateStore store;
     private final CatalogEndpoint catalog;
-    private final Members members;
+    private final MembershipView members;
     private final String self;
     private final Duration reconnectTimeout;
     private final LongSupplier nanoTime;
@@ -110,7 +110,7 @@ public final class SerfHealthReconciler {
     public SerfHealthReconciler(
             StateStore store,
             CatalogEndpoint catalog,
-            Members members,
+            MembershipView members,
             String self,
             Duration reconnectTimeout,
             LongSupplier nanoTime) {
@@ -132,19 +132,19 @@ public final class SerfHealthReconciler {
             lastTerm = term;
             termStart = now;
         }
-        List<Members.Peer> all = members.all();
+        List<MembershipView.Peer> all = members.all();
         updateUnconfirmed(all, now);
         Set<String> known = new HashSet<>();
         registrations.clear();
-        for (Members.Peer member : all) {
+        for (MembershipView.Peer member : all) {
             known.add(Keys.fold(member.name()));
             tell(member.name(), () -> reconcile(member));
         }
         registerAll();
         failed.removeAll(known);
         failed.removeIf(this::deregisterForgotten);
-        for (Members.Peer member : all) {
-            if (member.state() == Members.State.FAILED) {
+        for (MembershipView.Peer member : all) {
+            if (member.state() == MembershipView.State.FAILED) {
                 failed.add(Keys.fold(member.name()));
             }
         }
@@ -153,10 +153,11 @@ public final class SerfHealthReconciler {
         return prober.endRound() ? PROBING_INTERVAL : INTERVAL;
     }
 
-    private void updateUnconfirmed(List<Members.Peer> all, long now) {
+    private void updateUnconfirmed(List<MembershipView.Peer> all, long now) {
         Set<String> gone = new HashSet<>();
-        for (Members.Peer member : all) {
-            if (member.state() == Members.State.FAILED || member.state() == Members.State.LEFT) {
+        for (MembershipView.Peer member : all) {
+            if (member.state() == MembershipView.State.FAILED
+                    || member.state() == MembershipView.State.LEFT) {
                 gone.add(Keys.fold(member.name()));
             }
         }
@@ -181,7 +182,7 @@ public final class SerfHealthReconciler {
         }
     }
 
-    private void reconcile(Members.Peer member) {
+    private void reconcile(MembershipView.Peer member) {
         switch (member.state()) {
             case ALIVE -> alive(member);
             case FAILED -> {
@@ -225,7 +226,7 @@ public final class SerfHealthReconciler {
         return !unconfirmed.contains(Keys.fold(node.node())) || prober.isFailing(node);
     }
 
-    private void alive(Members.Peer member) {
+    private void alive(MembershipView.Peer member) {
         State state = store.current();
         Node node = CatalogTable.node(state, member.name());
         boolean sameNode =
@@ -261,7 +262,7 @@ public final class SerfHealthReconciler {
      * the ID of another one is out of date: of restored data, or of a machine installed anew. The
      * sessions that depended on that agent end.
      */
-    private void releaseName(State state, @Nullable Node node, Members.Peer member) {
+    private void releaseName(State state, @Nullable Node node, MembershipView.Peer member) {
         if (node != null
                 && !member.id().isEmpty()
                 && !node.id().equals(Keys.fold(member.id()))
@@ -289,14 +290,14 @@ public final class SerfHealthReconciler {
     }
 
     /** A node that gets the id of another one takes its place, which needs the same agent. */
-    private static void refuseForeignId(State state, Members.Peer member) {
+    private static void refuseForeignId(State state, MembershipView.Peer member) {
         Node holder = CatalogTable.nodeById(state, member.id());
         if (holder == null || Keys.fold(holder.node()).equals(Keys.fold(member.name()))) {
             return;
         }
         String node = holder.node();
         String bound = AclTables.boundTo(state, node);
-        if (bound != null && !bound.equals(member.facts().get(Tokens.NODE_FACT))) {
+        if (bound != null && !bound.equals(member.facts().get(StateTokenResolver.NODE_FACT))) {
             throw ApiException.refused(
                     "its node ID %s belongs to node %s, whose agent has another secret; if it was renamed, deregister that node",
                     member.id(), node);
@@ -360,7 +361,7 @@ public final class SerfHealthReconciler {
         }
     }
 
-    private static NodeService consul(Members.Peer member) {
+    private static NodeService consul(MembershipView.Peer member) {
         return NodeService.of(
                 CONSUL, CONSUL, List.of(), new TreeMap<>(SERVER_META), member.rpcPort());
     }

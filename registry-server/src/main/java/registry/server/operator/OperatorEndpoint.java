@@ -1,10 +1,5 @@
 package registry.server.operator;
 
-import registry.server.autopilot.Autopilot;
-import registry.server.autopilot.AutopilotTable;
-import registry.server.autopilot.RaftServers;
-import registry.server.autopilot.ServersHealth;
-
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -15,21 +10,25 @@ import java.util.List;
 import java.util.Map;
 import registry.api.ApiException;
 import registry.api.AutopilotConfig;
+import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.Json;
-import registry.server.acl.policy.Access;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Right;
-import registry.server.catalog.CatalogTable;
-import registry.api.compat.GoBody;
-import registry.server.health.UiEndpoint;
-import registry.server.leader.Members;
-import registry.server.autopilot.RaftServers.RaftServer;
-import registry.server.autopilot.ServersHealth.ServerHealth;
-import registry.server.raft.Consensus;
-import registry.rpc.Answer;
-import registry.server.rpc.Proposer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
+import registry.server.acl.policy.AccessLevel;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Permission;
+import registry.server.acl.policy.Resource;
+import registry.server.autopilot.AutopilotHealth;
+import registry.server.autopilot.AutopilotHealth.ServerHealth;
+import registry.server.autopilot.AutopilotTable;
+import registry.server.autopilot.RaftConfiguration;
+import registry.server.autopilot.RaftConfiguration.RaftServer;
+import registry.server.autopilot.ServerHealthMonitor;
+import registry.server.catalog.CatalogTable;
+import registry.server.health.UiEndpoint;
+import registry.server.leader.MembershipView;
+import registry.server.raft.Consensus;
+import registry.server.rpc.Proposer;
 import registry.server.rpc.ServerRoute;
 import registry.server.state.State;
 
@@ -40,8 +39,8 @@ import registry.server.state.State;
 public record OperatorEndpoint(
         Proposer proposer,
         Consensus consensus,
-        Members members,
-        Autopilot autopilot,
+        MembershipView members,
+        ServerHealthMonitor autopilot,
         String datacenter) {
     private static final String AUTOPILOT = "/v1/operator/autopilot/";
     private static final String RAFT = "/v1/operator/raft/";
@@ -67,15 +66,15 @@ public record OperatorEndpoint(
     private static final String PROTOCOL = "3";
     private static final int UNHEALTHY = 429;
 
-    private void require(Authorizer caller, Access access) {
-        caller.require(new Right(Resource.OPERATOR, access, ""));
+    private void require(Authorizer caller, AccessLevel access) {
+        caller.require(new Permission(Resource.OPERATOR, access, ""));
         if (!consensus.isReadyLeader()) {
             throw ApiException.noLeader();
         }
     }
 
-    Answer servers(State state, Authorizer caller, ServerRequest request) {
-        require(caller, Access.READ);
+    ApiResponse servers(State state, Authorizer caller, ServerRequest request) {
+        require(caller, AccessLevel.READ);
         List<RaftServer> servers = new ArrayList<>();
         for (Consensus.Peer peer : consensus.peers()) {
             String node = peer.node().isEmpty() ? "(unknown)" : peer.node();
@@ -84,14 +83,14 @@ public record OperatorEndpoint(
                             peer.id(), node, peer.address(), peer.leader(), PROTOCOL, peer.voter());
             servers.add(server);
         }
-        return Answer.json(request, new RaftServers(servers, 0));
+        return ApiResponse.json(request, new RaftConfiguration(servers, 0));
     }
 
     /**
      * Refuses to remove a server that is alive: it would be taken in again at once. A wiped server
      * has the node id and the address of what it was, so of several the silent one is meant.
      */
-    Answer removePeer(State state, Authorizer caller, ServerRequest request) {
+    ApiResponse removePeer(State state, Authorizer caller, ServerRequest request) {
         String id = request.first("id");
         String address = request.first("address");
         boolean byId = !id.isEmpty();
@@ -103,7 +102,7 @@ public record OperatorEndpoint(
         if (byId && !address.isEmpty()) {
             throw ApiException.badRequest("Bad request: Must specify only one of ?id or ?address");
         }
-        require(caller, Access.WRITE);
+        require(caller, AccessLevel.WRITE);
         List<Consensus.FollowerProgress> named =
                 consensus.progress().stream()
                         .filter(each ->
@@ -124,30 +123,30 @@ public record OperatorEndpoint(
                     peer.peer().node());
         }
         consensus.removeVoter(peer.raftId());
-        return Answer.empty(200);
+        return ApiResponse.empty(200);
     }
 
     private boolean isAlive(Consensus.FollowerProgress peer) {
-        Members.Peer member = members.member(peer.peer().id());
-        return member != null && member.state() == Members.State.ALIVE;
+        MembershipView.Peer member = members.member(peer.peer().id());
+        return member != null && member.state() == MembershipView.State.ALIVE;
     }
 
-    Answer transfer(State state, Authorizer caller, ServerRequest request) {
-        require(caller, Access.WRITE);
+    ApiResponse transfer(State state, Authorizer caller, ServerRequest request) {
+        require(caller, AccessLevel.WRITE);
         consensus.transferLeadership(request.first("id"));
-        return Answer.json(request, Map.of("Success", true));
+        return ApiResponse.json(request, Map.of("Success", true));
     }
 
     /** How much the catalogue holds. Later versions of Consul have it. */
-    Answer usage(State state, Authorizer caller, ServerRequest request) {
-        require(caller, Access.READ);
+    ApiResponse usage(State state, Authorizer caller, ServerRequest request) {
+        require(caller, AccessLevel.READ);
         ObjectNode counts = Json.mapper().valueToTree(UiEndpoint.count(state));
         counts.remove("KvEntries");
         counts.putObject("ConnectServiceInstances");
         // Without the servers' own service.
         int own = CatalogTable.instancesOf(state, "consul").size();
         counts.put("BillableServiceInstances", counts.path("ServiceInstances").asInt() - own);
-        return Answer.json(
+        return ApiResponse.json(
                 request,
                 Map.of(
                         "Usage",
@@ -160,18 +159,19 @@ public record OperatorEndpoint(
                         true));
     }
 
-    Answer configuration(State state, Authorizer caller, ServerRequest request) {
-        require(caller, Access.READ);
-        return Answer.json(request, autopilot.config());
+    ApiResponse configuration(State state, Authorizer caller, ServerRequest request) {
+        require(caller, AccessLevel.READ);
+        return ApiResponse.json(request, autopilot.config());
     }
 
-    Answer set(State state, Authorizer caller, ServerRequest request) {
-        AutopilotConfig config = GoBody.read(request.body(), OperatorEndpoint::config);
+    ApiResponse set(State state, Authorizer caller, ServerRequest request) {
+        AutopilotConfig config = RequestBodyDecoder.read(request.body(), OperatorEndpoint::config);
         boolean conditional = request.has("cas");
         long cas = conditional ? cas(request.first("cas")) : 0;
-        caller.require(Right.write(Resource.OPERATOR, ""));
+        caller.require(Permission.write(Resource.OPERATOR, ""));
         AutopilotTable.Verb verb = conditional ? AutopilotTable.Verb.CAS : AutopilotTable.Verb.SET;
-        return Answer.json(request, proposer.propose(new AutopilotTable.Write(config, verb, cas)));
+        return ApiResponse.json(
+                request, proposer.propose(new AutopilotTable.Write(config, verb, cas)));
     }
 
     private static long cas(String text) {
@@ -182,7 +182,7 @@ public record OperatorEndpoint(
         }
     }
 
-    private static AutopilotConfig config(GoBody body) {
+    private static AutopilotConfig config(RequestBodyDecoder body) {
         AutopilotConfig config = body.record(AutopilotConfig.class);
         if (config.lastContactThreshold().isNegative()
                 || config.serverStabilizationTime().isNegative()) {
@@ -191,9 +191,9 @@ public record OperatorEndpoint(
         return config;
     }
 
-    Answer health(State state, Authorizer caller, ServerRequest request) {
-        require(caller, Access.READ);
-        ServersHealth health = autopilot.health();
+    ApiResponse health(State state, Authorizer caller, ServerRequest request) {
+        require(caller, AccessLevel.READ);
+        AutopilotHealth health = autopilot.health();
         ObjectNode shown = Json.mapper().valueToTree(health);
         for (JsonNode each : shown.path("Servers")) {
             var server = (ObjectNode) each;
@@ -202,12 +202,12 @@ public record OperatorEndpoint(
             server.set("SerfStatus", server.remove("Status"));
             server.remove("Meta");
         }
-        return Answer.json(request, shown).withStatus(health.healthy() ? 200 : UNHEALTHY);
+        return ApiResponse.json(request, shown).withStatus(health.healthy() ? 200 : UNHEALTHY);
     }
 
-    Answer state(State state, Authorizer caller, ServerRequest request) {
-        require(caller, Access.READ);
-        ServersHealth health = autopilot.health();
+    ApiResponse state(State state, Authorizer caller, ServerRequest request) {
+        require(caller, AccessLevel.READ);
+        AutopilotHealth health = autopilot.health();
         ObjectNode shown = Json.mapper().createObjectNode();
         shown.put("Healthy", health.healthy());
         shown.put("FailureTolerance", health.failureTolerance());
@@ -230,6 +230,6 @@ public record OperatorEndpoint(
                 voters.add(server.id());
             }
         }
-        return Answer.json(request, shown);
+        return ApiResponse.json(request, shown);
     }
 }

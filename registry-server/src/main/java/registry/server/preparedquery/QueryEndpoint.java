@@ -15,19 +15,19 @@ import registry.api.ApiException;
 import registry.api.PreparedQuery;
 import registry.api.PreparedQuery.ServiceQuery;
 import registry.api.ServiceEntry;
+import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.GoDuration;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Right;
-import registry.api.compat.GoBody;
-import registry.server.raft.Consensus;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
+import registry.rpc.RouteFlag;
+import registry.rpc.ServerRequest;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Permission;
+import registry.server.acl.policy.Resource;
+import registry.server.raft.Consensus;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
-import registry.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
-import registry.rpc.Trait;
 import registry.server.state.Keys;
 import registry.server.state.State;
 
@@ -35,7 +35,7 @@ import registry.server.state.State;
 public record QueryEndpoint(Proposer proposer, Consensus consensus, String datacenter) {
     public static final List<ServerRoute<QueryEndpoint>> ROUTES =
             ServerRoute.all(
-                    Set.of(Trait.DISCOVERY),
+                    Set.of(RouteFlag.DISCOVERY),
                     ServerRoute.write("POST", "/v1/query", QueryEndpoint::create),
                     ServerRoute.write("PUT", "/v1/query/", QueryEndpoint::update),
                     ServerRoute.write("DELETE", "/v1/query/", QueryEndpoint::delete),
@@ -58,9 +58,9 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     /** With this parameter an execution that finds nothing shows the query, for others to run. */
     static final String FAILOVER = "failover";
 
-    private static final Right MANAGE = Right.write(Resource.ACL, "");
+    private static final Permission MANAGE = Permission.write(Resource.ACL, "");
 
-    Answer create(State state, Authorizer caller, ServerRequest request) {
+    ApiResponse create(State state, Authorizer caller, ServerRequest request) {
         PreparedQuery query = query(request);
         mayWrite(caller, query, query.name());
         if (!query.id().isEmpty()) {
@@ -68,33 +68,34 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
         }
         check(query);
         String id = UUID.randomUUID().toString();
-        return Answer.json(
+        return ApiResponse.json(
                 request, Map.of("ID", proposer.propose(new QueryOp.Create(query.withId(id)))));
     }
 
-    Answer update(State state, Authorizer caller, ServerRequest request) {
+    ApiResponse update(State state, Authorizer caller, ServerRequest request) {
         PreparedQuery query = query(request);
         mayWrite(caller, query, query.name());
         String id = known(state, caller, request);
         check(query);
         proposer.propose(new QueryOp.Update(query.withId(id)));
-        return Answer.empty(200);
+        return ApiResponse.empty(200);
     }
 
-    Answer delete(State state, Authorizer caller, ServerRequest request) {
+    ApiResponse delete(State state, Authorizer caller, ServerRequest request) {
         proposer.propose(new QueryOp.Delete(known(state, caller, request)));
-        return Answer.empty(200);
+        return ApiResponse.empty(200);
     }
 
     private static PreparedQuery query(ServerRequest request) {
-        return GoBody.readOptional(request.body(), body -> body.record(PreparedQuery.class));
+        return RequestBodyDecoder.readOptional(
+                request.body(), body -> body.record(PreparedQuery.class));
     }
 
     /**
      * @param asked how the request names the query
      */
     private static void mayWrite(Authorizer caller, PreparedQuery query, String asked) {
-        Right right = Right.write(Resource.QUERY, query.name());
+        Permission right = Permission.write(Resource.QUERY, query.name());
         if (query.isTemplate()) {
             caller.requireBelow(right, asked);
         } else {
@@ -173,7 +174,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     private static boolean isListed(Authorizer caller, PreparedQuery query) {
         return query.name().isEmpty() && !query.isTemplate()
                 ? caller.allows(MANAGE)
-                : caller.allows(Right.read(Resource.QUERY, query.name()));
+                : caller.allows(Permission.read(Resource.QUERY, query.name()));
     }
 
     /**
@@ -184,7 +185,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     private static PreparedQuery shown(
             Authorizer caller, PreparedQuery query, String requestedName) {
         if (!query.name().isEmpty() || query.isTemplate()) {
-            caller.require(Right.read(Resource.QUERY, query.name()), requestedName);
+            caller.require(Permission.read(Resource.QUERY, query.name()), requestedName);
         }
         return query.token().isEmpty() || caller.allows(MANAGE) ? query : query.withToken(HIDDEN);
     }
@@ -216,7 +217,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
             ServerRequest request,
             State state,
             Meta meta) {
-        List<ServiceEntry> found = Execution.run(state, query, request);
+        List<ServiceEntry> found = QueryExecutor.run(state, query, request);
         return new Executed(
                 found.isEmpty() && request.has(FAILOVER) ? query : null,
                 query.service(),
@@ -230,7 +231,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     /** Runs a query of another datacenter, which the name holds as JSON. */
     public ReadPlan run(ServerRequest request) {
         ServiceQuery query =
-                GoBody.readInternal(request.name().getBytes(UTF_8), ServiceQuery.class);
+                RequestBodyDecoder.readInternal(request.name().getBytes(UTF_8), ServiceQuery.class);
         Meta meta = Meta.of(request, consensus);
         return now(
                 (state, caller) -> executed(query, PreparedQuery.Dns.NONE, request, state, meta));

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.PreparedQuery.Failover;
 import registry.api.json.Json;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.Datacenters;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -34,16 +34,17 @@ public record QueryFailover(
         Supplier<@Nullable ApiException> missing)
         implements ServerClient.Forwarding {
     @Override
-    public Answer read(ServerRequest request) throws InterruptedException {
+    public ApiResponse read(ServerRequest request) throws InterruptedException {
         if (!request.method().equals(ServerRequest.QUERY_EXECUTE)) {
             return serverClient.read(request);
         }
-        Answer own = serverClient.read(asked(request, ServerRequest.QUERY_EXECUTE, request.name()));
+        ApiResponse own =
+                serverClient.read(asked(request, ServerRequest.QUERY_EXECUTE, request.name()));
         return showsQuery(own) ? elsewhere(request, own) : own;
     }
 
     /** Whether there are no instances; the query comes first then. */
-    private static boolean showsQuery(Answer reply) {
+    private static boolean showsQuery(ApiResponse reply) {
         int begin = Math.min(reply.body().length, "{    'Query'".length() + 1);
         return new String(reply.body(), 0, begin, StandardCharsets.UTF_8).contains("\"Query\"");
     }
@@ -74,7 +75,8 @@ public record QueryFailover(
      * @param own the answer of this one, with the query
      * @throws ApiException when none has, and one could not be asked: it may have
      */
-    private Answer elsewhere(ServerRequest wanted, Answer own) throws InterruptedException {
+    private ApiResponse elsewhere(ServerRequest wanted, ApiResponse own)
+            throws InterruptedException {
         var answer = (ObjectNode) Json.tree(own.body());
         JsonNode dns = answer.path("DNS");
         byte[] query = Json.write(answer.path("Query"));

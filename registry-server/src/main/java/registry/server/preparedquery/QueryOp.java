@@ -74,7 +74,7 @@ public sealed interface QueryOp extends Op {
     }
 
     private static boolean isAnothers(
-            Tx tx, TableDef.Grouping<PreparedQuery> grouping, String name, String id) {
+            Tx tx, TableDef.SecondaryIndex<PreparedQuery> grouping, String name, String id) {
         return tx.table(QueryTable.QUERIES).group(grouping, name).keySet().stream()
                 .anyMatch(holder -> !holder.equals(id));
     }

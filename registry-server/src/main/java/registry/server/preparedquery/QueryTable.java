@@ -16,16 +16,18 @@ public final class QueryTable {
     /** Longer names match no template, which bounds the size of the result. */
     private static final int MAX_NAME = 255;
 
-    static final TableDef.Grouping<PreparedQuery> BY_NAME =
-            new TableDef.Grouping<>(
+    static final TableDef.SecondaryIndex<PreparedQuery> BY_NAME =
+            new TableDef.SecondaryIndex<>(
                     query -> query.name().isEmpty() ? null : Keys.fold(query.name()));
 
     /** Templates by their prefix in any case, which may be empty. */
-    static final TableDef.Grouping<PreparedQuery> BY_PREFIX =
-            new TableDef.Grouping<>(query -> query.isTemplate() ? Keys.fold(query.name()) : null);
+    static final TableDef.SecondaryIndex<PreparedQuery> BY_PREFIX =
+            new TableDef.SecondaryIndex<>(
+                    query -> query.isTemplate() ? Keys.fold(query.name()) : null);
 
-    static final TableDef.Grouping<PreparedQuery> BY_SESSION =
-            new TableDef.Grouping<>(query -> query.session().isEmpty() ? null : query.session());
+    static final TableDef.SecondaryIndex<PreparedQuery> BY_SESSION =
+            new TableDef.SecondaryIndex<>(
+                    query -> query.session().isEmpty() ? null : query.session());
 
     public static final TableDef<PreparedQuery> QUERIES =
             TableDef.of(
@@ -67,7 +69,7 @@ public final class QueryTable {
     }
 
     private static @Nullable PreparedQuery first(
-            State state, TableDef.Grouping<PreparedQuery> grouping, String name) {
+            State state, TableDef.SecondaryIndex<PreparedQuery> grouping, String name) {
         return state.table(QUERIES).group(grouping, name).values().stream()
                 .findFirst()
                 .orElse(null);

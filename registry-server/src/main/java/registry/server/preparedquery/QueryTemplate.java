@@ -34,13 +34,13 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
         if (!type.equals(PreparedQuery.Template.NAME_PREFIX_MATCH)) {
             throw ApiException.refused(REFUSED + "Bad Template.Type '" + type + "'");
         }
-        var nothing = new Interpolation("", "", "", List.of());
+        var nothing = new TemplateInterpolator("", "", "", List.of());
         var places = new AtomicLong();
         walk(
                 "",
                 json(query),
                 (path, text) -> {
-                    places.addAndGet(Interpolation.count(text));
+                    places.addAndGet(TemplateInterpolator.count(text));
                     try {
                         return nothing.fill(text);
                     } catch (IllegalArgumentException e) {
@@ -75,7 +75,7 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
     PreparedQuery fill(String name) {
         String prefix = query.name();
         var values =
-                new Interpolation(
+                new TemplateInterpolator(
                         name,
                         prefix,
                         name.substring(Math.min(prefix.length(), name.length())),

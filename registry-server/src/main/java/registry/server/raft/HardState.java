@@ -6,7 +6,7 @@ import com.alipay.sofa.jraft.storage.RaftMetaStorage;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.TimeUnit;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 import registry.server.storage.NodeStore;
 
 /**
@@ -91,7 +91,7 @@ final class HardState implements RaftMetaStorage {
     public boolean setTermAndVotedFor(long newTerm, PeerId peer) {
         byte[] name =
                 peer.isEmpty() ? new byte[0] : peer.toString().getBytes(StandardCharsets.UTF_8);
-        store.put(NodeStore.META, KEY, Bytes.of(newTerm, name), true);
+        store.put(NodeStore.META, KEY, ByteArrays.of(newTerm, name), true);
         // The engine stores a new term before it votes for another server in it.
         boolean isNew = newTerm > term;
         term = newTerm;

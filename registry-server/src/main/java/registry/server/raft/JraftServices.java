@@ -10,7 +10,7 @@ import com.alipay.sofa.jraft.storage.RaftMetaStorage;
 import com.alipay.sofa.jraft.storage.SnapshotStorage;
 
 /** The engine's storages and its connections to peers. */
-record JraftServices(RaftDisk disk, RaftConnections connections) implements JRaftServiceFactory {
+record JraftServices(RaftStorage disk, RaftConnections connections) implements JRaftServiceFactory {
     @Override
     public LogStorage createLogStorage(String uri, RaftOptions options) {
         return disk.log();

@@ -16,7 +16,7 @@ import java.util.function.BiConsumer;
 import java.util.function.IntSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 
 /**
  * Passes committed commands to the {@link StateMachine} on the engine's thread for it. A failure of
@@ -77,7 +77,7 @@ final class JraftStateMachine extends StateMachineAdapter {
     public void onApply(Iterator entries) {
         long committed = System.nanoTime();
         while (entries.hasNext()) {
-            byte[] command = Bytes.rest(entries.getData().duplicate());
+            byte[] command = ByteArrays.rest(entries.getData().duplicate());
             Object result;
             try {
                 result = stateMachine.apply(entries.getIndex(), command);
@@ -101,11 +101,14 @@ final class JraftStateMachine extends StateMachineAdapter {
     public void onSnapshotSave(SnapshotWriter writer, Closure done) {
         StateMachine.Snapshot state = stateMachine.snapshot();
         long covered = snapshotPolicy.bytesSinceSnapshot();
-        snapshotWriter.execute(() -> save((Snapshots.Writer) writer, state, covered, done));
+        snapshotWriter.execute(() -> save((RaftSnapshotStore.Writer) writer, state, covered, done));
     }
 
     private void save(
-            Snapshots.Writer writer, StateMachine.Snapshot state, long covered, Closure done) {
+            RaftSnapshotStore.Writer writer,
+            StateMachine.Snapshot state,
+            long covered,
+            Closure done) {
         snapshotPolicy.begun(covered);
         try {
             snapshotPolicy.written(writer.write(state));
@@ -119,7 +122,7 @@ final class JraftStateMachine extends StateMachineAdapter {
 
     @Override
     public boolean onSnapshotLoad(SnapshotReader reader) {
-        Snapshots.Reader saved = (Snapshots.Reader) reader;
+        RaftSnapshotStore.Reader saved = (RaftSnapshotStore.Reader) reader;
         try (InputStream state = saved.state()) {
             stateMachine.load(state);
             snapshotPolicy.loaded(saved.bytes());

@@ -39,7 +39,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 import registry.rpc.encryption.Admission.Role;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
@@ -162,7 +162,7 @@ final class RaftConnections implements AutoCloseable {
 
     /** On the leader: time since a peer's last answer; the maximum if it never answered. */
     long millisSinceHeard(String raftId) {
-        PeerId peer = new PeerId(raftId, JraftConsensus.NO_PORT);
+        PeerId peer = new PeerId(raftId, JraftNode.NO_PORT);
         long heard = 0;
         for (ReplicatorGroup group : groups) {
             heard = Math.max(heard, group.getLastRpcSendTimestamp(peer));
@@ -172,7 +172,7 @@ final class RaftConnections implements AutoCloseable {
 
     /** On the leader: the last entry that a peer is known to have; 0 when unknown. */
     long lastIndexOf(String raftId) {
-        PeerId peer = new PeerId(raftId, JraftConsensus.NO_PORT);
+        PeerId peer = new PeerId(raftId, JraftNode.NO_PORT);
         for (ReplicatorGroup group : groups) {
             ThreadId replicator = group.getReplicator(peer);
             if (replicator != null) {
@@ -200,7 +200,7 @@ final class RaftConnections implements AutoCloseable {
         for (PeerDialer peer : peers.values()) {
             PeerConnection connection = peer.connection();
             if (connection != null) {
-                connection.call(LEAVING, Bytes.NONE, SAY_MILLIS, 0);
+                connection.call(LEAVING, ByteArrays.NONE, SAY_MILLIS, 0);
             }
         }
     }
@@ -299,13 +299,13 @@ final class RaftConnections implements AutoCloseable {
             if (!engineRuns) {
                 return;
             }
-            PeerId peer = new PeerId(peerConnection.peer(), JraftConsensus.NO_PORT);
+            PeerId peer = new PeerId(peerConnection.peer(), JraftNode.NO_PORT);
             runOnWorkers(() -> groups.forEach(group -> group.checkReplicator(peer, true)));
         }
     }
 
     /** What the engine takes for its RPC server: the peers' requests come in here. */
-    private final class Server implements RpcServer, NeedsNoStart, PeerConnection.Handler {
+    private final class Server implements RpcServer, NoOpLifecycle, PeerConnection.Handler {
         private final Map<String, RpcProcessor<?>> processors = new ConcurrentHashMap<>();
 
         /** A peer that connects has just begun to accept connections itself. */
@@ -322,7 +322,7 @@ final class RaftConnections implements AutoCloseable {
         public void request(PeerConnection.Request request) {
             if (request.type() == LEAVING) {
                 leaving.add(request.connection().peer());
-                request.reply(Bytes.NONE);
+                request.reply(ByteArrays.NONE);
                 return;
             }
             Message message;
@@ -388,7 +388,7 @@ final class RaftConnections implements AutoCloseable {
 
         @Override
         public int boundPort() {
-            return JraftConsensus.NO_PORT;
+            return JraftNode.NO_PORT;
         }
 
         @Override

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksDBException;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 import registry.server.storage.DamagedDatabaseException;
 import registry.server.storage.NodeStore;
 
@@ -79,7 +79,7 @@ final class RaftLog implements LogStorage {
     void separate(String raftId, long term) {
         var alone = new LogEntry(EntryType.ENTRY_TYPE_CONFIGURATION);
         alone.setId(new LogId(last + 1, term));
-        alone.setPeers(List.of(new PeerId(raftId, JraftConsensus.NO_PORT)));
+        alone.setPeers(List.of(new PeerId(raftId, JraftNode.NO_PORT)));
         appendEntries(List.of(alone));
         configurations.add(configuration(alone));
     }
@@ -261,7 +261,7 @@ final class RaftLog implements LogStorage {
             ByteBuffer out = ByteBuffer.allocate(COMMAND_HEAD + command.remaining());
             return out.put(COMMAND).putLong(entry.getId().getTerm()).put(command).array();
         }
-        return Bytes.of(OTHER, V2Encoder.INSTANCE.encode(entry));
+        return ByteArrays.of(OTHER, V2Encoder.INSTANCE.encode(entry));
     }
 
     private static @Nullable LogEntry decode(long index, byte[] value) {
@@ -272,7 +272,7 @@ final class RaftLog implements LogStorage {
             entry.setData(in.slice());
             return entry;
         }
-        return V2Decoder.INSTANCE.decode(Bytes.rest(in));
+        return V2Decoder.INSTANCE.decode(ByteArrays.rest(in));
     }
 
     private static byte[] key(long index) {

@@ -92,7 +92,7 @@ public record RaftMembers(
 
     /** Whatever the log no longer holds is in a snapshot, and older than all it holds. */
     private long termOf(long index) {
-        Snapshots.Saved newest = parts.disk().snapshots().newest();
+        RaftSnapshotStore.Saved newest = parts.disk().snapshots().newest();
         if (newest != null && newest.index() == index) {
             return newest.meta().getLastIncludedTerm();
         }
@@ -169,7 +169,7 @@ public record RaftMembers(
      * new voter that needs longer than an election timeout to catch up, as by a large snapshot.
      */
     public Set<String> readyLearners() {
-        long enough = parts.disk().log().getLastLogIndex() - EngineOptions.CAUGHT_UP_ENTRIES;
+        long enough = parts.disk().log().getLastLogIndex() - JraftOptions.CAUGHT_UP_ENTRIES;
         return aliveLearners().stream()
                 .filter(id -> {
                     long reached = parts.connections().lastIndexOf(id);
@@ -200,7 +200,7 @@ public record RaftMembers(
         if (silences.length > 1) {
             listener.quorumChecked(ofQuorum);
         }
-        int electionMillis = EngineOptions.electionMillis(config);
+        int electionMillis = JraftOptions.electionMillis(config);
         int patience = SILENT_TIMEOUTS * RaftTimers.factor(node.getNodeId().toString());
         return ofQuorum <= electionMillis / 2 || ofQuorum > patience * electionMillis;
     }
@@ -215,7 +215,7 @@ public record RaftMembers(
      * @throws ApiException INTERNAL with the engine's reason
      */
     public synchronized void change(MemberChange change) {
-        PeerId peer = new PeerId(change.raftId(), JraftConsensus.NO_PORT);
+        PeerId peer = new PeerId(change.raftId(), JraftNode.NO_PORT);
         CompletableFuture<Status> done = new CompletableFuture<>();
         try {
             switch (change) {
@@ -246,7 +246,7 @@ public record RaftMembers(
     void standNow() {
         TimeoutNowRequest request =
                 TimeoutNowRequest.newBuilder()
-                        .setGroupId(EngineOptions.GROUP)
+                        .setGroupId(JraftOptions.GROUP)
                         .setServerId(self.toString())
                         .setPeerId(self.toString())
                         .setTerm(0)

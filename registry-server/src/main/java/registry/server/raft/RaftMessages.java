@@ -5,7 +5,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import java.util.Arrays;
 import java.util.List;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 
 /** The engine's messages and their numbers on the wire. */
 final class RaftMessages {
@@ -46,7 +46,7 @@ final class RaftMessages {
 
     /** A reply contains its own type, because an error may take the place of the expected one. */
     static byte[] wrap(Message reply) {
-        return Bytes.of(number(reply), reply.toByteArray());
+        return ByteArrays.of(number(reply), reply.toByteArray());
     }
 
     static Message unwrap(byte[] reply) throws InvalidProtocolBufferException {

@@ -81,18 +81,18 @@ public final class RaftTimers implements RaftTimerFactory {
 
     @Override
     public Timer getElectionTimer(boolean shared, String name) {
-        return new PatientTimer(patience(name), false, () -> true);
+        return new BackoffTimer(patience(name), false, () -> true);
     }
 
     @Override
     public Timer getVoteTimer(boolean shared, String name) {
-        return new PatientTimer(patience(name), true, () -> true);
+        return new BackoffTimer(patience(name), true, () -> true);
     }
 
     @Override
     public Timer getStepDownTimer(boolean shared, String name) {
         String node = node(name);
-        return new PatientTimer(
+        return new BackoffTimer(
                 patience(name),
                 false,
                 () -> {
@@ -125,7 +125,7 @@ public final class RaftTimers implements RaftTimerFactory {
      * @param runsWhenElectionFails whether an election has ended without a leader when it runs
      * @param isTime false puts off what is due by another delay
      */
-    private record PatientTimer(
+    private record BackoffTimer(
             ElectionBackoff backoff, boolean runsWhenElectionFails, BooleanSupplier isTime)
             implements Timer {
         /** Like one that is running, a timeout that was put off can't be cancelled. */

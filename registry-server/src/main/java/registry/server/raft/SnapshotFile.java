@@ -20,7 +20,7 @@ import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
 import java.util.zip.CheckedOutputStream;
 import org.apache.commons.io.input.BoundedInputStream;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
 
 /**
  * One snapshot in one file: magic, length of the metadata, the metadata (last index, members), the
@@ -73,7 +73,7 @@ public final class SnapshotFile {
         try (InputStream in = Files.newInputStream(file)) {
             var covered = new CheckedInputStream(withoutChecksum(file, in), checksum);
             covered.transferTo(OutputStream.nullOutputStream());
-            if (!Arrays.equals(in.readAllBytes(), Bytes.of((int) checksum.getValue()))) {
+            if (!Arrays.equals(in.readAllBytes(), ByteArrays.of((int) checksum.getValue()))) {
                 throw new IOException("its checksum does not hold");
             }
         }
@@ -94,9 +94,9 @@ public final class SnapshotFile {
 
     /** The newest whole snapshot of the server that uses, or has used, a data directory. */
     public static Optional<Path> newest(Path dataDir) throws IOException {
-        Path dir = dataDir.resolve(Snapshots.DIRECTORY);
+        Path dir = dataDir.resolve(RaftSnapshotStore.DIRECTORY);
         if (Files.isDirectory(dir)) {
-            for (Path file : Snapshots.files(dir)) {
+            for (Path file : RaftSnapshotStore.files(dir)) {
                 try {
                     verify(file);
                     return Optional.of(file);

@@ -1,7 +1,5 @@
 package registry.server.rpc;
 
-import registry.rpc.RequestLimits;
-
 import com.fasterxml.jackson.databind.JsonNode;
 import java.lang.reflect.Method;
 import java.lang.reflect.RecordComponent;
@@ -15,7 +13,8 @@ import registry.api.ApiException;
 import registry.api.CatalogDeregistration;
 import registry.api.KvWrite;
 import registry.api.Txn;
-import registry.api.json.GoNames;
+import registry.api.json.ConsulNamingStrategy;
+import registry.rpc.RequestLimits;
 
 /**
  * The limits on data that a new request stores. The check visits every field of a record by
@@ -57,7 +56,7 @@ public final class FieldLimits {
 
     private record Field(String name, Method accessor, int maxLength) {
         static Field of(RecordComponent component) {
-            String name = GoNames.of(component);
+            String name = ConsulNamingStrategy.of(component);
             int maxLength =
                     TEXT_FIELDS.contains(name)
                             ? MAX_TEXT_LENGTH

@@ -1,12 +1,11 @@
 package registry.server.rpc;
 
-import registry.rpc.Answer;
-import registry.rpc.ServerRequest;
-
 import java.util.List;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
-import registry.common.util.Bytes;
+import registry.common.util.ByteArrays;
+import registry.rpc.ApiResponse;
+import registry.rpc.ServerRequest;
 import registry.server.acl.policy.Authorizer;
 import registry.server.state.State;
 
@@ -25,8 +24,8 @@ import registry.server.state.State;
 public record ReadPlan(
         List<String> watches, ToLongFunction<State> index, ForCaller answer, boolean cached) {
     /**
-     * Makes the answer for one caller: a value, which is sent as JSON, or an {@link Answer}, of
-     * which {@link BlockingReads} sets the index and what the server knows.
+     * Makes the answer for one caller: a value, which is sent as JSON, or an {@link ApiResponse},
+     * of which {@link BlockingQueries} sets the index and what the server knows.
      */
     @FunctionalInterface
     public interface ForCaller {
@@ -62,10 +61,11 @@ public record ReadPlan(
         return index.applyAsLong(state);
     }
 
-    Answer answer(State state, Authorizer caller, ServerRequest request) {
+    ApiResponse answer(State state, Authorizer caller, ServerRequest request) {
         Object value = answer.answer(state, caller);
-        return value instanceof Answer made
+        return value instanceof ApiResponse made
                 ? made
-                : Answer.json(Bytes.NONE).withContent(out -> request.writeJson(value, out));
+                : ApiResponse.json(ByteArrays.NONE)
+                        .withContent(out -> request.writeJson(value, out));
     }
 }

@@ -1,7 +1,5 @@
 package registry.server.rpc;
 
-import registry.rpc.ServerRequest;
-
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
@@ -11,7 +9,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
-import registry.common.limit.ClientLimit;
+import registry.common.limit.ClientQuota;
+import registry.rpc.ServerRequest;
 
 /**
  * Keeps expensive reads from delaying other requests.
@@ -36,7 +35,7 @@ public final class ReadThrottle {
 
     private static final long THREAD_IDLE_TIMEOUT_SECONDS = 5;
 
-    /** {@link ClientLimit#LONG_READS} bounds the number of busy threads. */
+    /** {@link ClientQuota#LONG_READS} bounds the number of busy threads. */
     private static final Executor THREADS =
             new ThreadPoolExecutor(
                     0,
@@ -85,7 +84,7 @@ public final class ReadThrottle {
             }
             throw e;
         } finally {
-            // A streamed response examines rows later; StateContent limits that work.
+            // A streamed response examines rows later; ThrottledBody limits that work.
             throttle.mayAbort = false;
         }
     }
@@ -94,8 +93,8 @@ public final class ReadThrottle {
         // An agent can invent client names, so all clients of an agent also share a limit.
         int separator = client.indexOf(AGENT_SEPARATOR);
         String agent = separator < 0 ? client : client.substring(0, separator);
-        try (var _ = ClientLimit.LONG_READS_PER_CLIENT.take(client, 1);
-                var _ = ClientLimit.LONG_READS.take(agent, 1)) {
+        try (var _ = ClientQuota.LONG_READS_PER_CLIENT.take(client, 1);
+                var _ = ClientQuota.LONG_READS.take(agent, 1)) {
             // Not interruptible: the permits must be held until the work has ended.
             return CompletableFuture.supplyAsync(() -> read.apply(new ReadThrottle()), THREADS)
                     .join();
@@ -103,7 +102,7 @@ public final class ReadThrottle {
             throw e.getCause() instanceof RuntimeException cause ? cause : e;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw ClientLimit.exhausted();
+            throw ClientQuota.exhausted();
         }
     }
 

@@ -1,17 +1,16 @@
 package registry.server.rpc;
 
-import registry.rpc.Answer;
-import registry.rpc.ServerRequest;
-import registry.rpc.Trait;
-
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
+import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
+import registry.rpc.ServerRequest;
 import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.Right;
+import registry.server.acl.policy.Permission;
 import registry.server.state.State;
 
 /**
@@ -28,7 +27,7 @@ import registry.server.state.State;
 public record ServerRoute<E>(
         String method,
         String path,
-        Set<Trait> traits,
+        Set<RouteFlag> traits,
         List<String> params,
         @Nullable Write<E> write,
         @Nullable Read<E> read) {
@@ -41,7 +40,7 @@ public record ServerRoute<E>(
     /** Answers a write, or refuses it by the rights of its caller. */
     @FunctionalInterface
     public interface Write<E> {
-        Answer answer(E endpoint, State state, Authorizer caller, ServerRequest request)
+        ApiResponse answer(E endpoint, State state, Authorizer caller, ServerRequest request)
                 throws InterruptedException;
     }
 
@@ -54,7 +53,7 @@ public record ServerRoute<E>(
         void check(E endpoint, State state, Authorizer caller, ServerRequest request);
 
         /** The same right for every request. */
-        static <E> Check<E> needs(Right right) {
+        static <E> Check<E> needs(Permission right) {
             return (_, _, caller, _) -> caller.require(right);
         }
     }
@@ -63,7 +62,7 @@ public record ServerRoute<E>(
 
     /** The routes of one endpoint. */
     @SafeVarargs
-    public static <E> List<ServerRoute<E>> all(Set<Trait> traits, ServerRoute<E>... routes) {
+    public static <E> List<ServerRoute<E>> all(Set<RouteFlag> traits, ServerRoute<E>... routes) {
         var all = new ArrayList<ServerRoute<E>>();
         for (ServerRoute<E> route : routes) {
             all.add(route.with(traits));
@@ -84,7 +83,12 @@ public record ServerRoute<E>(
             BiFunction<E, ServerRequest, ReadPlan> plan,
             String... params) {
         return new ServerRoute<>(
-                "GET", path, Set.of(Trait.READ), List.of(params), null, new Read<>(check, plan));
+                "GET",
+                path,
+                Set.of(RouteFlag.READ),
+                List.of(params),
+                null,
+                new Read<>(check, plan));
     }
 
     /** A read whose answer is made of all rows: its check alone protects them. */
@@ -93,7 +97,7 @@ public record ServerRoute<E>(
             Check<E> check,
             BiFunction<E, ServerRequest, ReadPlan> plan,
             String... params) {
-        return read(path, check, plan, params).with(Trait.WHOLE);
+        return read(path, check, plan, params).with(RouteFlag.WHOLE);
     }
 
     /** A write, and what else the leader alone answers without being asked for an index. */
@@ -102,12 +106,12 @@ public record ServerRoute<E>(
         return new ServerRoute<>(method, path, Set.of(), List.of(params), handler, null);
     }
 
-    public ServerRoute<E> with(Trait trait, Trait... more) {
+    public ServerRoute<E> with(RouteFlag trait, RouteFlag... more) {
         return with(EnumSet.of(trait, more));
     }
 
-    private ServerRoute<E> with(Set<Trait> more) {
-        var all = EnumSet.noneOf(Trait.class);
+    private ServerRoute<E> with(Set<RouteFlag> more) {
+        var all = EnumSet.noneOf(RouteFlag.class);
         all.addAll(traits);
         all.addAll(more);
         return new ServerRoute<>(method, path, all, params, write, read);

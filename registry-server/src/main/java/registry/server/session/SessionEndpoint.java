@@ -12,19 +12,19 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.Session;
+import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.GoDuration;
+import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
+import registry.rpc.ServerRequest;
 import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.CompiledPolicy;
+import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Right;
-import registry.server.acl.policy.Rules;
 import registry.server.catalog.CatalogTable;
-import registry.api.compat.GoBody;
-import registry.rpc.Answer;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
-import registry.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
-import registry.rpc.Trait;
 import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.Table;
@@ -37,7 +37,7 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
 
     public static final List<ServerRoute<SessionEndpoint>> ROUTES =
             ServerRoute.all(
-                    Set.of(Trait.NAMESPACED),
+                    Set.of(RouteFlag.NAMESPACED),
                     ServerRoute.write(
                             "PUT",
                             "/v1/session/create",
@@ -45,10 +45,10 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
                             ServerRoute.AGENT),
                     ServerRoute.write("PUT", "/v1/session/destroy/", SessionEndpoint::destroy),
                     ServerRoute.write("PUT", "/v1/session/renew/", SessionEndpoint::renew)
-                            .with(Trait.FREQUENT),
+                            .with(RouteFlag.FREQUENT),
                     ServerRoute.read("/v1/session/info/", SessionEndpoint::info),
                     ServerRoute.read("/v1/session/node/", SessionEndpoint::node)
-                            .with(Trait.OF_NODE),
+                            .with(RouteFlag.OF_NODE),
                     ServerRoute.read("/v1/session/list", SessionEndpoint::list));
 
     private static final Duration MAX_TTL = Duration.ofHours(24);
@@ -59,9 +59,9 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     private static final long SECONDS_BELOW = 1_000;
 
     /** Begins a session under an id of our own. */
-    Answer create(State state, Authorizer caller, ServerRequest request) {
+    ApiResponse create(State state, Authorizer caller, ServerRequest request) {
         Session session =
-                GoBody.readOptional(
+                RequestBodyDecoder.readOptional(
                         request.body(), body -> session(body, request.first(ServerRoute.AGENT)));
         caller.require(rightOf(state, session), session.node());
         if (session.node().isEmpty()) {
@@ -74,13 +74,13 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         var create = new SessionOp.Create(session, grace);
         String id = (String) timers.renewing(session.id(), () -> proposer.propose(create));
         // A retried request returns the session of its first attempt, which has a different ID.
-        return timers.renewing(id, () -> Answer.json(request, Map.of("ID", id)));
+        return timers.renewing(id, () -> ApiResponse.json(request, Map.of("ID", id)));
     }
 
     /**
      * @param agent the node of a session that names none
      */
-    private static Session session(GoBody body, String agent) {
+    private static Session session(RequestBodyDecoder body, String agent) {
         List<String> nodeChecks = nodeChecks(body, "NodeChecks");
         List<String> oldChecks = nodeChecks(body, "Checks");
         boolean anyServiceChecks = body.has("ServiceChecks");
@@ -107,7 +107,7 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     }
 
     /** Either list ends the other when it is empty. */
-    private static List<String> nodeChecks(GoBody body, String name) {
+    private static List<String> nodeChecks(RequestBodyDecoder body, String name) {
         return body.has(name) ? body.list(name, String.class) : DEFAULT_CHECKS;
     }
 
@@ -139,25 +139,25 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     }
 
     /** Ends a session; true for an unknown one too. */
-    Answer destroy(State state, Authorizer caller, ServerRequest request) {
+    ApiResponse destroy(State state, Authorizer caller, ServerRequest request) {
         String id = owned(state, caller, request);
-        return Answer.json(request, change(state, caller, new SessionOp.Destroy(id)));
+        return ApiResponse.json(request, change(state, caller, new SessionOp.Destroy(id)));
     }
 
-    Answer renew(State state, Authorizer caller, ServerRequest request) {
+    ApiResponse renew(State state, Authorizer caller, ServerRequest request) {
         String id = owned(state, caller, request);
         Object session = timers.renewing(id, () -> change(state, caller, new SessionOp.Renew(id)));
         // A retried request returns the result of its first attempt, which may be out of date.
         if (!timers.exists(id)) {
             throw SessionOp.Renew.notFound(id);
         }
-        return Answer.json(request, List.of(session));
+        return ApiResponse.json(request, List.of(session));
     }
 
     /** Whoever may write no session can only name one that is not there: not through the log. */
     private Object change(State state, Authorizer caller, SessionOp op) {
-        Rules rules = caller.rules();
-        return rules.isOnlyWarning() || rules.grantSomeBelow(Right.write(Resource.SESSION, ""))
+        CompiledPolicy rules = caller.rules();
+        return rules.isOnlyWarning() || rules.grantSomeBelow(Permission.write(Resource.SESSION, ""))
                 ? proposer.propose(op)
                 : op.apply(new Tx(state, state.index(), state.time()));
     }
@@ -167,15 +167,15 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
      */
     private static String owned(State state, Authorizer caller, ServerRequest request) {
         String id = id(request);
-        LiveSession live = state.get(SessionTable.SESSIONS, id);
+        SessionRow live = state.get(SessionTable.SESSIONS, id);
         if (live != null) {
             caller.require(rightOf(state, live.session()), id);
         }
         return id;
     }
 
-    private static Right rightOf(State state, Session session) {
-        return Right.write(Resource.SESSION, CatalogTable.spelled(state, session.node()));
+    private static Permission rightOf(State state, Session session) {
+        return Permission.write(Resource.SESSION, CatalogTable.spelled(state, session.node()));
     }
 
     private static String id(ServerRequest request) {
@@ -199,12 +199,12 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         return sessions(all -> all.rows().values().stream());
     }
 
-    private static ReadPlan sessions(Function<Table<LiveSession>, Stream<LiveSession>> some) {
+    private static ReadPlan sessions(Function<Table<SessionRow>, Stream<SessionRow>> some) {
         return ReadPlan.of(
                 SessionTable.SESSIONS.name(),
                 (state, _) ->
                         some.apply(state.table(SessionTable.SESSIONS))
-                                .map(LiveSession::session)
+                                .map(SessionRow::session)
                                 .toList());
     }
 }

@@ -27,7 +27,7 @@ public sealed interface SessionOp extends Op {
                 Session created = session.withIndexes(tx.index(), tx.index());
                 tx.put(
                         SessionTable.SESSIONS,
-                        new LiveSession(created, graceMillis, 0).renewed(tx.time()));
+                        new SessionRow(created, graceMillis, 0).renewed(tx.time()));
                 tx.bumpIndex(SessionTable.SESSIONS.name());
             }
             return session.id();
@@ -48,7 +48,7 @@ public sealed interface SessionOp extends Op {
     record Destroy(String id) implements SessionOp {
         @Override
         public Boolean apply(Tx tx) {
-            LiveSession live = tx.get(SessionTable.SESSIONS, id);
+            SessionRow live = tx.get(SessionTable.SESSIONS, id);
             if (live != null) {
                 SessionTable.end(tx, live);
             }
@@ -63,7 +63,7 @@ public sealed interface SessionOp extends Op {
     record Renew(String id) implements SessionOp {
         @Override
         public Session apply(Tx tx) {
-            LiveSession live = tx.get(SessionTable.SESSIONS, id);
+            SessionRow live = tx.get(SessionTable.SESSIONS, id);
             if (live == null) {
                 throw notFound(id);
             }
@@ -82,7 +82,7 @@ public sealed interface SessionOp extends Op {
         public Integer apply(Tx tx) {
             int ended = 0;
             for (String id : ids) {
-                LiveSession live = tx.get(SessionTable.SESSIONS, id);
+                SessionRow live = tx.get(SessionTable.SESSIONS, id);
                 if (live != null && live.isDue(tx.time())) {
                     SessionTable.end(tx, live);
                     ended++;
@@ -96,10 +96,10 @@ public sealed interface SessionOp extends Op {
      * Restarts the TTL of every session: a new leader does not know which renewals failed to reach
      * the old one. The result is the number of sessions with a TTL.
      */
-    record Restart(long term) implements SessionOp {
+    record ResetTtls(long term) implements SessionOp {
         @Override
         public Integer apply(Tx tx) {
-            List<LiveSession> limited =
+            List<SessionRow> limited =
                     tx.table(SessionTable.SESSIONS).rows().values().stream()
                             .filter(live -> live.graceMillis() > 0)
                             .toList();

@@ -10,18 +10,14 @@ import registry.server.state.Tx;
 
 /** Sessions: their table, and how a command begins, renews and ends them. */
 public final class SessionTable {
-    static final TableDef.Grouping<LiveSession> BY_NODE =
-            new TableDef.Grouping<>(live -> Keys.fold(live.session().node()));
+    static final TableDef.SecondaryIndex<SessionRow> BY_NODE =
+            new TableDef.SecondaryIndex<>(live -> Keys.fold(live.session().node()));
 
-    public static final TableDef<LiveSession> SESSIONS =
-            TableDef.of(
-                            "sessions",
-                            LiveSession.class,
-                            live -> live.session().id(),
-                            List.of(BY_NODE))
+    public static final TableDef<SessionRow> SESSIONS =
+            TableDef.of("sessions", SessionRow.class, live -> live.session().id(), List.of(BY_NODE))
                     .carriedBy(
                             (live, here, into) ->
-                                    new LiveSession(
+                                    new SessionRow(
                                             live.session()
                                                     .withIndexes(
                                                             live.session().createIndex(),
@@ -59,7 +55,7 @@ public final class SessionTable {
                 .forEach(live -> end(tx, live));
     }
 
-    static void end(Tx tx, LiveSession live) {
+    static void end(Tx tx, SessionRow live) {
         tx.delete(SESSIONS, live.session().id());
         tx.bumpIndex(SESSIONS.name());
     }

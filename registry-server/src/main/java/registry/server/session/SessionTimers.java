@@ -48,7 +48,7 @@ public final class SessionTimers {
         try {
             return renewal.get();
         } finally {
-            LiveSession live = session(id);
+            SessionRow live = session(id);
             long deadline = live == null ? 0 : time.getAsLong() + live.graceMillis();
             timers.merge(id, new Timer(-1, deadline), Timer::plus);
             removeIfUnused(id);
@@ -75,12 +75,12 @@ public final class SessionTimers {
         return sessionsWithTtl().mapToLong(this::deadline).min();
     }
 
-    private Stream<LiveSession> sessionsWithTtl() {
+    private Stream<SessionRow> sessionsWithTtl() {
         return store.current().table(SessionTable.SESSIONS).rows().values().stream()
                 .filter(live -> live.graceMillis() > 0);
     }
 
-    private long deadline(LiveSession live) {
+    private long deadline(SessionRow live) {
         Timer timer = timers.get(live.session().id());
         if (timer == null) {
             return live.deadline();
@@ -88,7 +88,7 @@ public final class SessionTimers {
         return timer.renewals() > 0 ? Long.MAX_VALUE : Math.max(live.deadline(), timer.deadline());
     }
 
-    private @Nullable LiveSession session(String id) {
+    private @Nullable SessionRow session(String id) {
         return store.current().get(SessionTable.SESSIONS, id);
     }
 

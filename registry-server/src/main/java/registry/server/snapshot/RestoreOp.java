@@ -17,7 +17,7 @@ public sealed interface RestoreOp extends Op {
 
         @Override
         public Boolean apply(Tx tx) {
-            RestorePart last = RestoreTable.last(tx);
+            RestoreChunk last = RestoreTable.last(tx);
             if (last != null && !last.restore().equals(restore)) {
                 if (RestoreTable.abandoned(tx, tx.time()) == null) {
                     throw ApiException.refused("another restore is under way, try again later");
@@ -33,7 +33,7 @@ public sealed interface RestoreOp extends Op {
                                 + " is gone");
             }
             if (part == next) {
-                tx.put(RestoreTable.PARTS, new RestorePart(restore, part, bytes, tx.time()));
+                tx.put(RestoreTable.PARTS, new RestoreChunk(restore, part, bytes, tx.time()));
             }
             return true;
         }

@@ -18,8 +18,8 @@ import registry.server.state.Tx;
  */
 public final class RestoreTable {
     /** The pieces that have come so far. No user's snapshot holds them. */
-    public static final TableDef<RestorePart> PARTS =
-            TableDef.of("restore-parts", RestorePart.class, RestorePart::key, List.of());
+    public static final TableDef<RestoreChunk> PARTS =
+            TableDef.of("restore-parts", RestoreChunk.class, RestoreChunk::key, List.of());
 
     /** A restore without a new part for this long is abandoned. */
     private static final long PATIENCE_MILLIS = 60_000;
@@ -31,11 +31,11 @@ public final class RestoreTable {
 
     /** The restore that has been given up at {@code time}; null when there is none. */
     public static @Nullable String abandoned(StateView state, long time) {
-        RestorePart last = last(state);
+        RestoreChunk last = last(state);
         return last != null && last.time() + PATIENCE_MILLIS <= time ? last.restore() : null;
     }
 
-    static @Nullable RestorePart last(StateView state) {
+    static @Nullable RestoreChunk last(StateView state) {
         var parts = state.table(PARTS).rows();
         return parts.isEmpty() ? null : parts.get(parts.lastKey());
     }
@@ -61,7 +61,7 @@ public final class RestoreTable {
     }
 
     static boolean drop(Tx tx, String restore) {
-        List<RestorePart> parts = tx.table(PARTS).below(restore + "/");
+        List<RestoreChunk> parts = tx.table(PARTS).below(restore + "/");
         parts.forEach(part -> tx.delete(PARTS, part.key()));
         return !parts.isEmpty();
     }

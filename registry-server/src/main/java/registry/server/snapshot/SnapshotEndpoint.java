@@ -4,15 +4,15 @@ import java.util.List;
 import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Right;
-import registry.api.compat.GoBody;
-import registry.server.raft.Consensus;
-import registry.rpc.Answer;
+import registry.api.compat.RequestBodyDecoder;
+import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
+import registry.rpc.ServerRequest;
+import registry.server.acl.policy.Permission;
+import registry.server.acl.policy.Resource;
+import registry.server.raft.Consensus;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
-import registry.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
 import registry.server.state.State;
 import registry.server.state.TableDef;
@@ -31,7 +31,7 @@ public record SnapshotEndpoint(
     private static final String SAVE = "Snapshot.Save";
 
     /** An archive holds the secrets of all tokens. */
-    private static final Right ALL = Right.write(Resource.ACL, "");
+    private static final Permission ALL = Permission.write(Resource.ACL, "");
 
     public static final List<ServerRoute<SnapshotEndpoint>> ROUTES =
             List.of(
@@ -39,9 +39,9 @@ public record SnapshotEndpoint(
                             SAVE,
                             ServerRoute.Check.needs(ALL),
                             (endpoint, _) -> ReadPlan.now((state, _) -> endpoint.archive(state))),
-                    step(Restore.STAGE, RestoreOp.Stage.class),
-                    step(Restore.COMMIT, RestoreOp.Commit.class),
-                    step(Restore.DROP, RestoreOp.Drop.class));
+                    step(RestoreUploader.STAGE, RestoreOp.Stage.class),
+                    step(RestoreUploader.COMMIT, RestoreOp.Commit.class),
+                    step(RestoreUploader.DROP, RestoreOp.Drop.class));
 
     /**
      * Asks for an archive with every write that was acknowledged before.
@@ -54,7 +54,7 @@ public record SnapshotEndpoint(
                 .streamed(true);
     }
 
-    private Answer archive(State state) {
+    private ApiResponse archive(State state) {
         long term = Long.parseLong(consensus.stats().getOrDefault("term", "0"));
         var info =
                 new ArchiveInfo(
@@ -64,7 +64,7 @@ public record SnapshotEndpoint(
                         SnapshotArchive.VERSION,
                         datacenter,
                         node);
-        return Answer.empty(200)
+        return ApiResponse.empty(200)
                 .withContentType("application/x-gzip")
                 .withContent(out -> SnapshotArchive.write(info, state, tables, out));
     }
@@ -76,14 +76,14 @@ public record SnapshotEndpoint(
                 name,
                 (endpoint, state, caller, request) -> {
                     caller.require(ALL);
-                    RestoreOp step = GoBody.readInternal(request.body(), type);
-                    return Answer.json(request, endpoint.take(state, step));
+                    RestoreOp step = RequestBodyDecoder.readInternal(request.body(), type);
+                    return ApiResponse.json(request, endpoint.take(state, step));
                 });
     }
 
     /** Takes a step of a restore to the log. A restore that begins ends any other. */
     private Object take(State state, RestoreOp step) {
-        RestorePart other = RestoreTable.last(state);
+        RestoreChunk other = RestoreTable.last(state);
         if (step instanceof RestoreOp.Stage(String restore, int part, _)
                 && part == 0
                 && other != null

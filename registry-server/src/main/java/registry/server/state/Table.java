@@ -80,14 +80,14 @@ public final class Table<R> {
 
     static <R> Table<R> of(TableDef<R> def, SortedMap<String, R> rows) {
         List<PSortedMap<String, PSortedMap<String, R>>> groups = new ArrayList<>();
-        for (TableDef.Grouping<R> grouping : def.groupings()) {
+        for (TableDef.SecondaryIndex<R> grouping : def.groupings()) {
             groups.add(grouped(def, grouping, rows));
         }
         return new Table<>(def, TreePMap.fromSortedMap(rows), List.copyOf(groups), null);
     }
 
     private static <R> PSortedMap<String, PSortedMap<String, R>> grouped(
-            TableDef<R> def, TableDef.Grouping<R> grouping, SortedMap<String, R> rows) {
+            TableDef<R> def, TableDef.SecondaryIndex<R> grouping, SortedMap<String, R> rows) {
         var groups = new TreeMap<String, TreeMap<String, R>>();
         rows.forEach((key, row) -> {
             String group = grouping.key().apply(row);
@@ -170,12 +170,12 @@ public final class Table<R> {
     }
 
     /** The rows of one group by primary key; empty when there are none. */
-    public PSortedMap<String, R> group(TableDef.Grouping<R> grouping, String group) {
+    public PSortedMap<String, R> group(TableDef.SecondaryIndex<R> grouping, String group) {
         PSortedMap<String, R> members = all(grouping).get(group);
         return members == null ? TreePMap.empty(def.order()) : shown(members);
     }
 
-    public PSortedMap<String, PSortedMap<String, R>> groups(TableDef.Grouping<R> grouping) {
+    public PSortedMap<String, PSortedMap<String, R>> groups(TableDef.SecondaryIndex<R> grouping) {
         PSortedMap<String, PSortedMap<String, R>> all = all(grouping);
         if (visible == null) {
             return all;
@@ -190,7 +190,7 @@ public final class Table<R> {
         return TreePMap.fromSortedMap(shown);
     }
 
-    private PSortedMap<String, PSortedMap<String, R>> all(TableDef.Grouping<R> grouping) {
+    private PSortedMap<String, PSortedMap<String, R>> all(TableDef.SecondaryIndex<R> grouping) {
         return groups.get(def.groupings().indexOf(grouping));
     }
 
@@ -207,7 +207,7 @@ public final class Table<R> {
         R old = rows.get(key);
         List<PSortedMap<String, PSortedMap<String, R>>> changed = new ArrayList<>(groups.size());
         for (int i = 0; i < groups.size(); i++) {
-            TableDef.Grouping<R> grouping = def.groupings().get(i);
+            TableDef.SecondaryIndex<R> grouping = def.groupings().get(i);
             String from = old == null ? null : grouping.key().apply(old);
             String to = row == null ? null : grouping.key().apply(row);
             var all = groups.get(i);

@@ -21,11 +21,11 @@ public record TableDef<R>(
         Class<R> type,
         Comparator<String> order,
         Function<R, String> key,
-        List<Grouping<R>> groupings,
-        @Nullable Carrier<R> carrier,
+        List<SecondaryIndex<R>> groupings,
+        @Nullable RestoreMapper<R> carrier,
         List<String> scopes) {
     /** A secondary index. It groups rows by {@code key}; a row with a null key is in no group. */
-    public record Grouping<R>(Function<R, @Nullable String> key) {}
+    public record SecondaryIndex<R>(Function<R, @Nullable String> key) {}
 
     /**
      * Adjusts restored rows to the present history.
@@ -38,7 +38,7 @@ public record TableDef<R>(
 
     /** How a row of another history looks in this one. */
     @FunctionalInterface
-    public interface Carrier<R> {
+    public interface RestoreMapper<R> {
         /**
          * @param here the row of this history that it takes the place of
          */
@@ -47,7 +47,10 @@ public record TableDef<R>(
 
     /** A table by key in the order of its characters. */
     public static <R> TableDef<R> of(
-            String name, Class<R> type, Function<R, String> key, List<Grouping<R>> groupings) {
+            String name,
+            Class<R> type,
+            Function<R, String> key,
+            List<SecondaryIndex<R>> groupings) {
         return new TableDef<>(name, type, String::compareTo, key, groupings, null, List.of());
     }
 
@@ -60,7 +63,7 @@ public record TableDef<R>(
      *
      * @param reported scopes whose index deleted rows report
      */
-    public TableDef<R> carriedBy(Carrier<R> how, String... reported) {
+    public TableDef<R> carriedBy(RestoreMapper<R> how, String... reported) {
         return new TableDef<>(name, type, order, key, groupings, how, List.of(reported));
     }
 

@@ -186,7 +186,7 @@ public final class Tx implements StateView {
     }
 
     private <R> Table<R> carried(State from, TableDef<R> def, TableDef.RestoreOffset into) {
-        TableDef.Carrier<R> carrier = Objects.requireNonNull(def.carrier());
+        TableDef.RestoreMapper<R> carrier = Objects.requireNonNull(def.carrier());
         var rows = new TreeMap<String, R>(def.order());
         from.table(def)
                 .rows()

@@ -35,9 +35,9 @@ import org.rocksdb.Status;
 import org.rocksdb.WALRecoveryMode;
 import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
-import registry.common.util.Bytes;
+import registry.common.os.AsyncLogStream;
 import registry.common.os.DiskIo;
-import registry.common.os.NonBlockingOutput;
+import registry.common.util.ByteArrays;
 
 /**
  * The one RocksDB of a node, with a column family per owner. A batch over several families is
@@ -45,7 +45,7 @@ import registry.common.os.NonBlockingOutput;
  * acknowledged after it.
  *
  * <p>All families share one write-ahead log. A synced write also makes all earlier unsynced writes
- * durable. {@link SyncedSequence} distinguishes an incomplete tail of the log, which RocksDB cuts
+ * durable. {@link WalSyncMarker} distinguishes an incomplete tail of the log, which RocksDB cuts
  * off, from damage to acknowledged data.
  */
 public class NodeStore implements AutoCloseable {
@@ -80,8 +80,8 @@ public class NodeStore implements AutoCloseable {
     private final WriteOptions unsynced = new WriteOptions();
     private final Map<String, ColumnFamilyHandle> families = new TreeMap<>();
     private final RocksDB db;
-    private final SyncedSequence syncedSequence;
-    private final RowCopies copies;
+    private final WalSyncMarker syncedSequence;
+    private final RowBackups copies;
 
     /** Held during writes: a late write while the agent stops must not use the closed database. */
     private final ReentrantReadWriteLock life = new ReentrantReadWriteLock();
@@ -112,7 +112,7 @@ public class NodeStore implements AutoCloseable {
             }
             opened = RocksDB.open(options, database.toString(), descriptors, handles);
             opened.verifyChecksum();
-            syncedSequence = new SyncedSequence(database);
+            syncedSequence = new WalSyncMarker(database);
             long missing = syncedSequence.last() - opened.getLatestSequenceNumber();
             if (missing > 0) {
                 throw new DamagedDatabaseException(
@@ -131,7 +131,7 @@ public class NodeStore implements AutoCloseable {
         for (int i = 0; i < handles.size(); i++) {
             families.put(FAMILIES.get(i), handles.get(i));
         }
-        copies = new RowCopies(directory.path());
+        copies = new RowBackups(directory.path());
     }
 
     /**
@@ -246,7 +246,7 @@ public class NodeStore implements AutoCloseable {
      * Copies of important rows that survive damage to the database. The writer of such a row also
      * writes its copy.
      */
-    public RowCopies copies() {
+    public RowBackups copies() {
         return copies;
     }
 
@@ -322,7 +322,7 @@ public class NodeStore implements AutoCloseable {
         syncing.lock();
         try {
             if (syncedSequence.last() < mark) {
-                put(META, SYNC_ROW, Bytes.NONE, true);
+                put(META, SYNC_ROW, ByteArrays.NONE, true);
             }
         } finally {
             syncing.unlock();
@@ -394,7 +394,7 @@ public class NodeStore implements AutoCloseable {
 
     /** Ends the process at once: what is on disk is all that may be built on. */
     public void stop(int exitCode) {
-        NonBlockingOutput.awaitWritten();
+        AsyncLogStream.awaitWritten();
         Runtime.getRuntime().halt(exitCode);
     }
 

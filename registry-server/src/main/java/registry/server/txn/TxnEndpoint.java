@@ -12,18 +12,18 @@ import registry.api.Txn;
 import registry.api.TxnResult;
 import registry.api.TxnResult.Failure;
 import registry.api.TxnResult.Row;
-import registry.common.util.Bytes;
-import registry.server.acl.policy.Authorizer;
-import registry.server.catalog.RegistrationRules;
-import registry.api.compat.GoBody;
-import registry.server.raft.Consensus;
-import registry.rpc.Answer;
+import registry.api.compat.RequestBodyDecoder;
+import registry.common.util.ByteArrays;
+import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
+import registry.rpc.RequestLimits;
+import registry.rpc.ServerRequest;
+import registry.server.acl.policy.Authorizer;
+import registry.server.catalog.RegistrationValidator;
+import registry.server.raft.Consensus;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ReadThrottle;
-import registry.rpc.RequestLimits;
-import registry.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
 import registry.server.state.State;
 import registry.server.state.Tx;
@@ -36,7 +36,7 @@ import registry.server.state.Tx;
 public record TxnEndpoint(
         Proposer proposer,
         Consensus consensus,
-        RegistrationRules rules,
+        RegistrationValidator rules,
         RequestLimits limits,
         boolean listsKeys) {
     public static final List<ServerRoute<TxnEndpoint>> ROUTES =
@@ -50,7 +50,7 @@ public record TxnEndpoint(
 
     private static final long ROW_BYTES = 200;
 
-    private Answer write(State state, Authorizer caller, ServerRequest request) {
+    private ApiResponse write(State state, Authorizer caller, ServerRequest request) {
         Txn wanted = parse(request.body());
         if (!wanted.writes()) {
             // Reads need no permission, so any client could otherwise append to the Raft log.
@@ -58,7 +58,7 @@ public record TxnEndpoint(
                     "transaction has no write operations: send it as " + ServerRequest.TXN_READ);
         }
         TxnResult result = run(state, caller, wanted, txn -> apply(state, caller, request, txn));
-        return Answer.json(request, result).withStatus(statusOf(result));
+        return ApiResponse.json(request, result).withStatus(statusOf(result));
     }
 
     /** A transaction that only reads; the name of the request is the transaction as JSON. */
@@ -73,7 +73,7 @@ public record TxnEndpoint(
     }
 
     private Txn parse(byte[] json) {
-        Txn txn = GoBody.readInternal(json, Txn.class);
+        Txn txn = RequestBodyDecoder.readInternal(json, Txn.class);
         limits.checkTxn(txn);
         return txn;
     }
@@ -96,11 +96,11 @@ public record TxnEndpoint(
             String consistencyLevel,
             boolean notModified) {}
 
-    private Answer answer(ServerRequest request, TxnResult result, long contactMillis) {
+    private ApiResponse answer(ServerRequest request, TxnResult result, long contactMillis) {
         boolean knownLeader = !consensus.leaderId().isEmpty();
         long contact = TimeUnit.MILLISECONDS.toNanos(contactMillis);
         var read = new Read(result, 0, contact, knownLeader, "", false);
-        return Answer.json(Bytes.NONE)
+        return ApiResponse.json(ByteArrays.NONE)
                 .withContent(out -> request.writeJson(read, out))
                 .withStatus(statusOf(result))
                 .with("X-Consul-Knownleader", String.valueOf(knownLeader))
@@ -120,7 +120,7 @@ public record TxnEndpoint(
         }
         if (txn.ops().stream()
                 .anyMatch(op -> op.kv() != null && op.kv().verb().startsWith("get"))) {
-            TxnResult trial = TxnSteps.run(new Tx(state, state.index(), state.time()), complete);
+            TxnResult trial = TxnExecutor.run(new Tx(state, state.index(), state.time()), complete);
             if (ReadThrottle.run(request, throttle -> readsTooMuch(trial, caller, throttle))) {
                 throw new ApiException(
                         ApiException.Kind.TOO_LARGE,
@@ -158,7 +158,7 @@ public record TxnEndpoint(
         var failures = new ArrayList<Failure>();
         Txn complete = complete(txn, failures);
         return failures.isEmpty()
-                ? TxnSteps.run(new Tx(state, state.index(), state.time()), complete)
+                ? TxnExecutor.run(new Tx(state, state.index(), state.time()), complete)
                 : TxnResult.failed(failures);
     }
 

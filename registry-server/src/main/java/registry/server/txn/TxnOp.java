@@ -9,6 +9,6 @@ import registry.server.state.Tx;
 public record TxnOp(Txn txn) implements Op {
     @Override
     public TxnResult apply(Tx tx) {
-        return TxnSteps.run(tx, txn);
+        return TxnExecutor.run(tx, txn);
     }
 }

@@ -11,11 +11,11 @@ import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.atomic.AtomicReference;
-import registry.common.util.Bytes;
-import registry.server.Corpus;
+import registry.common.util.ByteArrays;
 import registry.rpc.encryption.Admission;
 import registry.rpc.encryption.Handshake;
 import registry.rpc.encryption.Keyring;
+import registry.server.Corpus;
 
 /**
  * Fuzzes the byte stream of port 8300: the key handshake, which port 8301 shares, the peer
@@ -33,15 +33,15 @@ public final class PeerConnectionFuzzer {
         String key = Base64.getEncoder().encodeToString(new byte[32]);
         keyring = Keyring.of(new Keyring.Config(key, false, true, false, true, List.of()), null);
         Corpus.add(
-                Bytes.of(
+                ByteArrays.of(
                         Handshake.MAGIC,
                         new byte[32],
                         (byte) 1,
                         keyring.primary().id(),
                         new byte[32]));
-        Corpus.add(Bytes.of((byte) 1, (byte) 0, new byte[64]));
+        Corpus.add(ByteArrays.of((byte) 1, (byte) 0, new byte[64]));
         Corpus.add(
-                Bytes.of(
+                ByteArrays.of(
                         new PeerHandshake((byte) 2, "cluster", "from", "to").bytes(),
                         FRAME_HEADER_BYTES + 1,
                         REQUEST,
@@ -99,7 +99,7 @@ public final class PeerConnectionFuzzer {
         connection.start();
         var _ =
                 connection
-                        .call((byte) 1, Bytes.NONE, 1, 0)
+                        .call((byte) 1, ByteArrays.NONE, 1, 0)
                         .whenComplete((_, cause) -> failure.set(cause));
         // The read loop ends with the input and closes the connection, which ends the write loop.
         loops.reversed().forEach(Runnable::run);

@@ -30,16 +30,16 @@ import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.api.ApiException;
 import registry.api.json.Json;
-import registry.server.TestServer;
-import registry.server.acl.policy.DefaultPolicy;
-import registry.server.acl.policy.Grant;
-import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Right;
-import registry.server.acl.policy.Rules;
-import registry.server.config.AclConfig;
-import registry.server.leader.Members;
-import registry.rpc.CurrentToken;
 import registry.rpc.ServerRequest;
+import registry.rpc.TokenContext;
+import registry.server.TestServer;
+import registry.server.acl.policy.CompiledPolicy;
+import registry.server.acl.policy.DefaultPolicy;
+import registry.server.acl.policy.Permission;
+import registry.server.acl.policy.ResolvedToken;
+import registry.server.acl.policy.Resource;
+import registry.server.config.AclConfig;
+import registry.server.leader.MembershipView;
 
 final class AclEndpointTest {
     private static final String ROOT = "root";
@@ -66,7 +66,7 @@ final class AclEndpointTest {
     }
 
     private JsonNode write(String route, String id, Object body) {
-        return CurrentToken.as(ROOT, () -> test.write(route, id, body));
+        return TokenContext.as(ROOT, () -> test.write(route, id, body));
     }
 
     private JsonNode create(AclToken token) {
@@ -105,9 +105,9 @@ final class AclEndpointTest {
         return Json.tree(text.getBytes(UTF_8));
     }
 
-    private Rules rules(JsonNode token) {
+    private CompiledPolicy rules(JsonNode token) {
         String text = test.text(ServerRequest.ACL_GRANT, "", "token=" + secret(token));
-        return Json.read(text.getBytes(UTF_8), Grant.class).rules();
+        return Json.read(text.getBytes(UTF_8), ResolvedToken.class).rules();
     }
 
     private static String secret(JsonNode token) {
@@ -149,7 +149,7 @@ final class AclEndpointTest {
         JsonNode token = bootstrap(chosen);
 
         assertThat(secret(token)).isEqualTo(chosen);
-        assertThat(rules(token)).isEqualTo(Rules.ALL);
+        assertThat(rules(token)).isEqualTo(CompiledPolicy.ALL);
         assertThat(file).doesNotExist();
         refused("Permission denied: ", () -> bootstrap(""));
     }
@@ -179,12 +179,12 @@ final class AclEndpointTest {
 
         assertThat(token.at("/Policies/0/Name").asText()).isEqualTo("app");
         assertThat(token.at("/Roles/0/Name").asText()).isEqualTo("ops");
-        Rules rules = rules(token);
-        assertThat(rules.allow(Right.read(Resource.KEY, "app/x"))).isTrue();
-        assertThat(rules.allow(Right.write(Resource.KEY, "app/x"))).isFalse();
-        assertThat(rules.allow(Right.write(Resource.SERVICE, "web"))).isTrue();
-        assertThat(rules.allow(Right.write(Resource.NODE, "n1"))).isTrue();
-        assertThat(rules.allow(Right.write(Resource.NODE, "n2"))).isFalse();
+        CompiledPolicy rules = rules(token);
+        assertThat(rules.allow(Permission.read(Resource.KEY, "app/x"))).isTrue();
+        assertThat(rules.allow(Permission.write(Resource.KEY, "app/x"))).isFalse();
+        assertThat(rules.allow(Permission.write(Resource.SERVICE, "web"))).isTrue();
+        assertThat(rules.allow(Permission.write(Resource.NODE, "n1"))).isTrue();
+        assertThat(rules.allow(Permission.write(Resource.NODE, "n2"))).isFalse();
     }
 
     @Test
@@ -214,7 +214,7 @@ final class AclEndpointTest {
 
         delete("policy", id);
         assertThat(read(token).has("Policies")).isFalse();
-        assertThat(rules(token)).isEqualTo(Rules.of(List.of(), false));
+        assertThat(rules(token)).isEqualTo(CompiledPolicy.of(List.of(), false));
     }
 
     private JsonNode read(JsonNode token) {
@@ -257,7 +257,7 @@ final class AclEndpointTest {
         assertThat(rules(token)).isNotNull();
 
         test.nanos.addAndGet(Duration.ofMinutes(1).toNanos());
-        test.members.put("n1", "127.0.0.1", 8300, Members.State.ALIVE);
+        test.members.put("n1", "127.0.0.1", 8300, MembershipView.State.ALIVE);
 
         await().until(() ->
                 !test.text("GET /v1/acl/tokens", "", "token=root").contains(accessor(token)));
@@ -318,7 +318,7 @@ final class AclEndpointTest {
         String create = "PUT /v1/acl/token";
         refused(
                 "Permission denied: token with AccessorID '",
-                () -> CurrentToken.as(auditor, () -> test.write(create, "", Map.of())));
+                () -> TokenContext.as(auditor, () -> test.write(create, "", Map.of())));
         refused(
                 "Permission denied: anonymous token lacks permission 'acl:write'",
                 () -> test.write(create, "", Map.of()));
@@ -359,8 +359,10 @@ final class AclEndpointTest {
         JsonNode reader = create(token("", policies(name)));
 
         for (Resource resource : Resource.values()) {
-            assertThat(rules(reader).allow(Right.read(resource, "a"))).as("%s", resource).isTrue();
-            assertThat(rules(reader).allow(Right.write(resource, "a"))).isFalse();
+            assertThat(rules(reader).allow(Permission.read(resource, "a")))
+                    .as("%s", resource)
+                    .isTrue();
+            assertThat(rules(reader).allow(Permission.write(resource, "a"))).isFalse();
         }
         refused("Delete operation not permitted", () -> delete("policy", id));
         refused("Changing the Rules", () -> policy(id, name, "acl = \"write\""));

@@ -68,8 +68,9 @@ final class AclOpTest {
         String end = there.plusSeconds(90).toString();
         var token =
                 new AclToken("a1", "s1", "t", List.of(), AclGrants.NONE, false, end, "", "h", 1, 1);
-        var source = new AclSource("c", there, true, List.of(), List.of(), List.of(token));
-        assertThat(new AclCopies.Difference(State.empty(), source).op().tokens())
+        var source =
+                new AclReplicationPayload("c", there, true, List.of(), List.of(), List.of(token));
+        assertThat(new ReplicatedAclTable.Difference(State.empty(), source).op().tokens())
                 .extracting(AclOp.CreateToken::lifetimeMillis)
                 .containsExactly(90_000L);
     }

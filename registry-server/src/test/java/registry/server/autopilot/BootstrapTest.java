@@ -10,25 +10,25 @@ import java.util.Random;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import registry.server.autopilot.Bootstrap.Step;
-import registry.server.autopilot.ServerFacts.BootstrapVote;
+import registry.server.autopilot.ServerMetadata.BootstrapVote;
 
 class BootstrapTest {
     private static final BootstrapVote ABC = new BootstrapVote("c1", List.of("a", "b", "c"));
     private static final BootstrapVote BCD = new BootstrapVote("c2", List.of("b", "c", "d"));
 
-    private static ServerFacts fresh(String id, int expect) {
-        return new ServerFacts(id, "", expect, BootstrapVote.NONE);
+    private static ServerMetadata fresh(String id, int expect) {
+        return new ServerMetadata(id, "", expect, BootstrapVote.NONE);
     }
 
-    private static ServerFacts holds(String id, BootstrapVote bootstrapVote) {
-        return new ServerFacts(id, "", 3, bootstrapVote);
+    private static ServerMetadata holds(String id, BootstrapVote bootstrapVote) {
+        return new ServerMetadata(id, "", 3, bootstrapVote);
     }
 
-    private static ServerFacts takesPart(String id, BootstrapVote bootstrapVote) {
-        return new ServerFacts(id, bootstrapVote.clusterId(), 3, bootstrapVote);
+    private static ServerMetadata takesPart(String id, BootstrapVote bootstrapVote) {
+        return new ServerMetadata(id, bootstrapVote.clusterId(), 3, bootstrapVote);
     }
 
-    private static Step next(ServerFacts self, ServerFacts... others) {
+    private static Step next(ServerMetadata self, ServerMetadata... others) {
         return Bootstrap.next(self, List.of(others), true, () -> "new");
     }
 
@@ -53,8 +53,8 @@ class BootstrapTest {
         assertThat(next(holds("a", ABC), holds("b", ABC), fresh("c", 3)))
                 .isInstanceOf(Step.Wait.class);
         assertThat(next(holds("a", ABC), holds("b", ABC), holds("c", ABC)))
-                .isInstanceOf(Step.TakePart.class);
-        assertThat(next(holds("a", ABC), takesPart("c", ABC))).isInstanceOf(Step.TakePart.class);
+                .isInstanceOf(Step.StartRaft.class);
+        assertThat(next(holds("a", ABC), takesPart("c", ABC))).isInstanceOf(Step.StartRaft.class);
     }
 
     @Test
@@ -91,14 +91,14 @@ class BootstrapTest {
         var random = new Random(seed);
         int founded = 0;
         for (int run = 0; run < 3_000; run++) {
-            List<ServerFacts> servers = new ArrayList<>();
+            List<ServerMetadata> servers = new ArrayList<>();
             for (int i = 0; i < 3 + random.nextInt(4); i++) {
                 servers.add(fresh("s" + i, 3));
             }
             for (int step = 0; step < 80; step++) {
                 int who = random.nextInt(servers.size());
-                List<ServerFacts> seen = seenBy(who, servers, random);
-                ServerFacts self = servers.get(who);
+                List<ServerMetadata> seen = seenBy(who, servers, random);
+                ServerMetadata self = servers.get(who);
                 if (self.clusterId().isEmpty()) {
                     servers.set(who, after(self, seen, "c" + run + "-" + step));
                 }
@@ -112,19 +112,20 @@ class BootstrapTest {
         assertThat(founded).as("seed %d", seed).isGreaterThan(300);
     }
 
-    private static List<ServerFacts> seenBy(int who, List<ServerFacts> servers, Random random) {
-        List<ServerFacts> seen = new ArrayList<>(servers);
+    private static List<ServerMetadata> seenBy(
+            int who, List<ServerMetadata> servers, Random random) {
+        List<ServerMetadata> seen = new ArrayList<>(servers);
         seen.remove(who);
         Collections.shuffle(seen, random);
         return seen.subList(0, seen.size() - random.nextInt(Math.min(3, seen.size())));
     }
 
-    private static ServerFacts after(ServerFacts self, List<ServerFacts> seen, String id) {
+    private static ServerMetadata after(ServerMetadata self, List<ServerMetadata> seen, String id) {
         return switch (Bootstrap.next(self, seen, true, () -> id)) {
             case Step.Vote next -> holds(self.raftId(), next.vote());
-            case Step.TakePart part -> takesPart(self.raftId(), self.vote());
+            case Step.StartRaft part -> takesPart(self.raftId(), self.vote());
             case Step.Join join ->
-                    new ServerFacts(self.raftId(), join.clusterId(), 3, BootstrapVote.NONE);
+                    new ServerMetadata(self.raftId(), join.clusterId(), 3, BootstrapVote.NONE);
             case Step.Wait wait -> self;
             case Step.Stuck stuck -> self;
         };

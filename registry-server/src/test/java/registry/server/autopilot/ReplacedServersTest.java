@@ -14,9 +14,9 @@ import java.util.TreeSet;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.AutopilotConfig;
-import registry.server.autopilot.ServerFacts.BootstrapVote;
-import registry.server.leader.Members;
-import registry.server.leader.Members.State;
+import registry.server.autopilot.ServerMetadata.BootstrapVote;
+import registry.server.leader.MembershipView;
+import registry.server.leader.MembershipView.State;
 import registry.server.raft.MemberChange;
 
 /**
@@ -84,7 +84,7 @@ class ReplacedServersTest {
         Map<String, Duration> ready = new HashMap<>();
         readySince.forEach((learner, since) -> ready.put(learner, Duration.ofSeconds(now - since)));
         ready.keySet().retainAll(learners);
-        List<Voters.Candidate> members = new ArrayList<>();
+        List<VoterChangePlanner.Candidate> members = new ArrayList<>();
         Set<String> all = new TreeSet<>(started.keySet());
         all.addAll(List.of("a", "b", "c"));
         for (String server : all) {
@@ -106,7 +106,7 @@ class ReplacedServersTest {
                         "",
                         0,
                         0);
-        return new Voters(
+        return new VoterChangePlanner(
                         leader,
                         voters,
                         answering,
@@ -119,9 +119,9 @@ class ReplacedServersTest {
                 .next(members, "one", String::equals);
     }
 
-    private static Voters.Candidate member(String name, State state) {
-        return new Voters.Candidate(
-                new Members.Peer(
+    private static VoterChangePlanner.Candidate member(String name, State state) {
+        return new VoterChangePlanner.Candidate(
+                new MembershipView.Peer(
                         name,
                         name,
                         "127.0.0.1",
@@ -130,7 +130,7 @@ class ReplacedServersTest {
                         state,
                         new TreeMap<>(),
                         new TreeMap<>()),
-                new ServerFacts(name, "one", 3, BootstrapVote.NONE));
+                new ServerMetadata(name, "one", 3, BootstrapVote.NONE));
     }
 
     private void make(MemberChange change) {

@@ -32,7 +32,7 @@ class SuccessionTest {
             String host,
             List<Predecessor> predecessors,
             String... peers) {
-        var facts = new ServerFacts(raftId, cluster, 3, ServerFacts.BootstrapVote.NONE);
+        var facts = new ServerMetadata(raftId, cluster, 3, ServerMetadata.BootstrapVote.NONE);
         return new ServerIdentity(
                 "dc1",
                 "id-" + raftId,

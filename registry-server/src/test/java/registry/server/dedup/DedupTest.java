@@ -1,8 +1,5 @@
 package registry.server.dedup;
 
-import registry.rpc.CurrentWrite;
-import registry.rpc.RequestId;
-
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -14,6 +11,8 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import registry.api.ApiException;
 import registry.api.TxnResult;
+import registry.rpc.RequestId;
+import registry.rpc.WriteContext;
 import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
@@ -72,7 +71,7 @@ class DedupTest {
         return state.table(APPLIED).rows().size();
     }
 
-    private ClientAnswers client(String name) {
+    private CachedResults client(String name) {
         return state.table(DedupTable.CLIENTS).get(name);
     }
 
@@ -155,15 +154,15 @@ class DedupTest {
 
     @Test
     void fullTableRejectsWritesInsteadOfForgettingActiveClients() {
-        List<ClientAnswers.Done> window =
+        List<CachedResults.Done> window =
                 LongStream.rangeClosed(1, RequestId.WINDOW)
                         .mapToObj(
-                                number -> new ClientAnswers.Done(number, 0, StoredResult.of(true)))
+                                number -> new CachedResults.Done(number, 0, StoredResult.of(true)))
                         .toList();
         int bytes = window.size() * StoredResult.OVERHEAD_BYTES;
         Tx fill = new Tx(state, state.index() + 1, time);
         for (int client = 0; client < DedupTable.MAX_LARGE_CLIENTS_BYTES / bytes; client++) {
-            fill.put(DedupTable.CLIENTS, new ClientAnswers("c" + client, 1, time, bytes, window));
+            fill.put(DedupTable.CLIENTS, new CachedResults("c" + client, 1, time, bytes, window));
         }
         state = after(fill);
 
@@ -190,7 +189,7 @@ class DedupTest {
         }
         long total =
                 state.table(DedupTable.CLIENTS).rows().values().stream()
-                        .mapToLong(ClientAnswers::bytes)
+                        .mapToLong(CachedResults::bytes)
                         .sum();
         assertThat(total)
                 .isLessThan(
@@ -231,12 +230,12 @@ class DedupTest {
         Op op = new Add("a");
         assertThat(DedupOp.wrap(op)).isSameAs(op);
         var marked = new ArrayList<Op>();
-        CurrentWrite.as(
+        WriteContext.as(
                 id(3, 1),
                 () -> {
                     marked.add(DedupOp.wrap(op));
                     marked.add(DedupOp.wrap(op));
-                    return CurrentWrite.id();
+                    return WriteContext.id();
                 });
         assertThat(marked)
                 .containsExactly(new DedupOp(id(3, 1), 0, op), new DedupOp(id(3, 1), 1, op));

@@ -1,8 +1,5 @@
 package registry.server.dedup;
 
-import registry.rpc.CurrentWrite;
-import registry.rpc.RequestId;
-
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -18,12 +15,14 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.api.ApiException;
 import registry.api.KvWrite;
 import registry.api.json.Json;
+import registry.rpc.ApiResponse;
+import registry.rpc.RequestId;
+import registry.rpc.ServerRequest;
+import registry.rpc.TokenContext;
+import registry.rpc.WriteContext;
 import registry.server.TestServer;
 import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
-import registry.rpc.Answer;
-import registry.rpc.CurrentToken;
-import registry.rpc.ServerRequest;
 
 /** Sends a write to a server twice with the same request ID, in both orders of arrival. */
 class RetriedWritesTest {
@@ -45,14 +44,15 @@ class RetriedWritesTest {
     }
 
     private static <T> T asRoot(Supplier<T> call) {
-        return CurrentToken.as("root", call::get);
+        return TokenContext.as("root", call::get);
     }
 
     /** Returns the status and the body or error text. */
     private String send(RequestId id, String token, ServerRequest request)
             throws InterruptedException {
         try {
-            Answer answer = CurrentWrite.as(id, () -> test.server.read(request.withToken(token)));
+            ApiResponse answer =
+                    WriteContext.as(id, () -> test.server.read(request.withToken(token)));
             return answer.status() + " " + new String(answer.body(), UTF_8);
         } catch (ApiException e) {
             return e.kind() + " " + e.text();

@@ -18,7 +18,7 @@ import registry.rpc.ServerRequest;
 record Answer(long modified, String value) {
     static final Answer ABSENT = new Answer(0, "");
 
-    static Answer of(Life server, String key, Consistency consistency)
+    static Answer of(ServerIncarnation server, String key, Consistency consistency)
             throws IOException, InterruptedException {
         var request = ServerRequest.now("GET /v1/kv/", key, Map.of()).with(consistency);
         var reply = server.read(request);

@@ -8,19 +8,19 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.ToIntFunction;
-import registry.server.leader.Members;
+import registry.server.leader.MembershipView;
 
 /**
  * Gossip among servers of one process: who says what of itself, and what the others take it for.
  */
 final class FakeGossip {
-    private record Told(Members.State state, SortedMap<String, String> facts) {}
+    private record Told(MembershipView.State state, SortedMap<String, String> facts) {}
 
     private final Map<String, Told> told = new ConcurrentHashMap<>();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
 
     /** Everybody takes the server to be in this state from now on. */
-    void state(String server, Members.State state) {
+    void state(String server, MembershipView.State state) {
         told.compute(
                 server,
                 (name, last) -> new Told(state, last == null ? new TreeMap<>() : last.facts));
@@ -36,11 +36,11 @@ final class FakeGossip {
      *
      * @param ports the RPC port of each server
      */
-    Members seenBy(String server, ToIntFunction<String> ports) {
+    MembershipView seenBy(String server, ToIntFunction<String> ports) {
         return new View(server, ports);
     }
 
-    private final class View implements Members {
+    private final class View implements MembershipView {
         private final String self;
         private final ToIntFunction<String> ports;
 

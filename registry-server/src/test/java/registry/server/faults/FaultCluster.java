@@ -18,11 +18,11 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.AutopilotConfig;
 import registry.api.KvWrite;
-import registry.server.config.AclConfig;
 import registry.rpc.BodyLimits;
+import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
 import registry.server.faults.FaultyNetwork.Weather;
-import registry.server.leader.Members.State;
+import registry.server.leader.MembershipView.State;
 
 /** The servers of one cluster, which die and live again. */
 final class FaultCluster implements AutoCloseable {
@@ -34,7 +34,7 @@ final class FaultCluster implements AutoCloseable {
 
     private static final long SNAPSHOT_BYTES = 24 << 10;
 
-    final Promises promises = new Promises();
+    final RaftInvariantChecker promises = new RaftInvariantChecker();
     final AppliedWrites applied = new AppliedWrites();
     final FaultyNetwork network = new FaultyNetwork(promises);
     final FakeGossip gossip = new FakeGossip();
@@ -61,7 +61,7 @@ final class FaultCluster implements AutoCloseable {
         final String name;
         private int lives;
         private Path dir;
-        private volatile @Nullable Life life;
+        private volatile @Nullable ServerIncarnation life;
         private CompletableFuture<Void> buried = CompletableFuture.completedFuture(null);
 
         Node(String name) {
@@ -70,7 +70,7 @@ final class FaultCluster implements AutoCloseable {
         }
 
         /** Its present life; null while it is dead. */
-        @Nullable Life life() {
+        @Nullable ServerIncarnation life() {
             return life;
         }
 
@@ -82,11 +82,12 @@ final class FaultCluster implements AutoCloseable {
             buried.join();
             try {
                 if (Files.exists(dir)) {
-                    Life.readBallot(dir, (term, vote) -> promises.reborn(name, term, vote));
+                    ServerIncarnation.readBallot(
+                            dir, (term, vote) -> promises.reborn(name, term, vote));
                 }
                 gossip.state(name, State.ALIVE);
                 life =
-                        new Life(
+                        new ServerIncarnation(
                                 dir,
                                 config(),
                                 gossip.seenBy(name, network::advertisedPort),
@@ -120,7 +121,7 @@ final class FaultCluster implements AutoCloseable {
 
         /** Dies at this moment; on its disk is what a crash or a power cut leaves. */
         synchronized void kill(boolean powerCut) {
-            Life dying = life;
+            ServerIncarnation dying = life;
             if (dying == null) {
                 return;
             }
@@ -170,10 +171,10 @@ final class FaultCluster implements AutoCloseable {
     }
 
     /** The present lives. */
-    List<Life> alive() {
-        List<Life> alive = new ArrayList<>();
+    List<ServerIncarnation> alive() {
+        List<ServerIncarnation> alive = new ArrayList<>();
         for (Node node : nodes) {
-            Life life = node.life();
+            ServerIncarnation life = node.life();
             if (life != null) {
                 alive.add(life);
             }
@@ -183,12 +184,12 @@ final class FaultCluster implements AutoCloseable {
 
     /** How often a server took over a snapshot of another. */
     int installed() {
-        return installed.get() + alive().stream().mapToInt(Life::installed).sum();
+        return installed.get() + alive().stream().mapToInt(ServerIncarnation::installed).sum();
     }
 
     @Nullable Node leader() {
         for (Node node : nodes) {
-            Life life = node.life();
+            ServerIncarnation life = node.life();
             if (life != null && life.isReadyLeader()) {
                 return node;
             }
@@ -225,11 +226,11 @@ final class FaultCluster implements AutoCloseable {
     /** True when all live, all vote, nobody else does, and one leads. */
     boolean isWhole() {
         Node leader = leader();
-        Life leads = leader == null ? null : leader.life();
+        ServerIncarnation leads = leader == null ? null : leader.life();
         return leads != null
                 && leads.consensus.peers().size() == nodes.size()
                 && alive().size() == nodes.size()
-                && alive().stream().allMatch(Life::votes);
+                && alive().stream().allMatch(ServerIncarnation::votes);
     }
 
     void awaitWhole(Duration limit) {
@@ -239,7 +240,7 @@ final class FaultCluster implements AutoCloseable {
     @Override
     public void close() {
         for (Node node : nodes) {
-            Life life = node.life();
+            ServerIncarnation life = node.life();
             if (life != null) {
                 life.close();
             }

@@ -55,7 +55,7 @@ final class FaultRun {
             broken.addAll(registers.judge());
             broken.addAll(cluster.promises.broken());
             broken.addAll(cluster.applied.broken());
-            for (Life life : cluster.alive()) {
+            for (ServerIncarnation life : cluster.alive()) {
                 if (life.store.stopped() != 0) {
                     broken.add("a server stopped itself: " + life.store.stopped());
                 }
@@ -78,7 +78,7 @@ final class FaultRun {
         return cluster.alive().stream().map(FaultRun::bytes).distinct().count() == 1;
     }
 
-    private static ByteBuffer bytes(Life life) {
+    private static ByteBuffer bytes(ServerIncarnation life) {
         var out = new ByteArrayOutputStream();
         try {
             new StateCodec(Fsm.TABLES).write(life.state.current(), out);
@@ -91,7 +91,7 @@ final class FaultRun {
     private static String state(FaultCluster cluster) {
         return cluster.nodes.stream()
                 .map(node -> {
-                    Life life = node.life();
+                    ServerIncarnation life = node.life();
                     return node.name
                             + "="
                             + (life == null

@@ -21,7 +21,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
-import registry.server.raft.RaftDisk;
+import registry.server.raft.RaftStorage;
 
 /**
  * Stands between servers whose links are real: for each pair and direction there is a door, and
@@ -51,13 +51,13 @@ final class FaultyNetwork implements AutoCloseable {
 
     private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
     private final ScheduledExecutorService later = Executors.newScheduledThreadPool(1);
-    private final Promises promises;
+    private final RaftInvariantChecker promises;
     private volatile boolean closed;
 
     /**
      * @param promises hears what servers say to each other about votes and leaders
      */
-    FaultyNetwork(Promises promises) {
+    FaultyNetwork(RaftInvariantChecker promises) {
         this.promises = promises;
     }
 
@@ -139,7 +139,8 @@ final class FaultyNetwork implements AutoCloseable {
                 in.reset();
                 String from =
                         doors.keySet().stream()
-                                .filter(name -> id.equals("id-" + name) || RaftDisk.isOf(id, name))
+                                .filter(name ->
+                                        id.equals("id-" + name) || RaftStorage.isOf(id, name))
                                 .findFirst()
                                 .orElseThrow(() -> new IOException("unknown caller " + id));
                 connect(new Way(from, to), caller, in);

@@ -12,7 +12,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import registry.server.faults.FaultCluster.Node;
 import registry.server.faults.FaultyNetwork.Weather;
-import registry.server.leader.Members.State;
+import registry.server.leader.MembershipView.State;
 
 /** Does to a cluster whatever can happen to one, as its random numbers say. */
 final class Nemesis {
@@ -86,7 +86,7 @@ final class Nemesis {
             case RESTART -> cluster.nodes.forEach(Node::start);
             case HAND_OVER -> {
                 return onLeader(leader -> {
-                    Life life = leader.life();
+                    ServerIncarnation life = leader.life();
                     if (life != null) {
                         life.handOver();
                     }
@@ -191,7 +191,7 @@ final class Nemesis {
     /** One lives on alone until what it misses is in nobody's log any more. */
     private boolean outrun() {
         Node node = anyNode();
-        Life alone = node.life();
+        ServerIncarnation alone = node.life();
         if (alone == null) {
             return false;
         }
@@ -208,15 +208,15 @@ final class Nemesis {
         return outrun;
     }
 
-    private boolean isOutrun(Life alone) {
+    private boolean isOutrun(ServerIncarnation alone) {
         Node leader = cluster.leader();
-        Life leads = leader == null ? null : leader.life();
+        ServerIncarnation leads = leader == null ? null : leader.life();
         return leads != null
                 && leads != alone
                 && number(leads, "first_log_index") > number(alone, "last_log_index") + 1;
     }
 
-    private static long number(Life life, String figure) {
+    private static long number(ServerIncarnation life, String figure) {
         return Long.parseLong(life.consensus.stats().getOrDefault(figure, "0"));
     }
 
@@ -238,7 +238,7 @@ final class Nemesis {
             return false;
         }
         Node node = anyNode();
-        Life leaving = node.life();
+        ServerIncarnation leaving = node.life();
         if (leaving == null) {
             return false;
         }

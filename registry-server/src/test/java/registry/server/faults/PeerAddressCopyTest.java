@@ -9,8 +9,8 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.server.faults.FaultCluster.Node;
-import registry.server.raft.RaftDisk;
-import registry.server.storage.RowCopies;
+import registry.server.raft.RaftStorage;
+import registry.server.storage.RowBackups;
 
 /** The copy of the peers' addresses tells a server with a damaged database that it has peers. */
 class PeerAddressCopyTest {
@@ -22,10 +22,10 @@ class PeerAddressCopyTest {
             Path dataDir = cluster.nodes.getFirst().life().dir;
             await().atMost(60, SECONDS)
                     .untilAsserted(() ->
-                            assertThat(RaftDisk.hasPeers(new RowCopies(dataDir).read()))
+                            assertThat(RaftStorage.hasPeers(new RowBackups(dataDir).read()))
                                     .contains(false));
         }
-        assertThat(RaftDisk.hasPeers(List.of())).isEmpty();
+        assertThat(RaftStorage.hasPeers(List.of())).isEmpty();
     }
 
     @Test
@@ -45,9 +45,9 @@ class PeerAddressCopyTest {
     private static void awaitCopies(Node node) {
         await().atMost(60, SECONDS)
                 .untilAsserted(() -> {
-                    List<RowCopies.Row> copies = new RowCopies(node.life().dir).read();
-                    assertThat(RaftDisk.hasPeers(copies)).contains(true);
-                    assertThat(RaftDisk.clusterId(copies)).isNotEmpty();
+                    List<RowBackups.Row> copies = new RowBackups(node.life().dir).read();
+                    assertThat(RaftStorage.hasPeers(copies)).contains(true);
+                    assertThat(RaftStorage.clusterId(copies)).isNotEmpty();
                 });
     }
 }

@@ -103,7 +103,7 @@ final class Registers implements AutoCloseable {
 
         private boolean read() {
             FaultCluster.Node node = cluster.nodes.get(random.nextInt(cluster.nodes.size()));
-            Life server = node.life();
+            ServerIncarnation server = node.life();
             if (server == null) {
                 return false;
             }
@@ -113,7 +113,7 @@ final class Registers implements AutoCloseable {
                 if (server.isReadyLeader() && random.nextBoolean()) {
                     answer = Answer.of(server, key, Consistency.CONSISTENT);
                 } else {
-                    Life.await(server.readIndex(), Duration.ofSeconds(5));
+                    ServerIncarnation.await(server.readIndex(), Duration.ofSeconds(5));
                     answer = Answer.of(server, key, Consistency.STALE);
                 }
                 long returned = System.nanoTime();
@@ -137,7 +137,7 @@ final class Registers implements AutoCloseable {
             if (node == null || random.nextInt(50) == 0) {
                 node = cluster.nodes.get(random.nextInt(cluster.nodes.size()));
             }
-            Life server = node.life();
+            ServerIncarnation server = node.life();
             if (server == null) {
                 lastLeader = null;
                 return false;

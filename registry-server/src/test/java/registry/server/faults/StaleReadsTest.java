@@ -17,10 +17,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
-import registry.server.faults.FaultCluster.Node;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
 import registry.rpc.ServerRequest;
+import registry.server.faults.FaultCluster.Node;
 
 /** A stale read never understates the age of its data. */
 @Execution(ExecutionMode.CONCURRENT)
@@ -46,7 +46,7 @@ class StaleReadsTest {
         cluster.close();
     }
 
-    private static Answer read(Node node) {
+    private static ApiResponse read(Node node) {
         try {
             return node.life().read(READ);
         } catch (InterruptedException e) {
@@ -90,7 +90,7 @@ class StaleReadsTest {
             await().atMost(60, SECONDS)
                     .until(() -> {
                         long ageMillis = NANOSECONDS.toMillis(System.nanoTime() - changed);
-                        Answer stale = read(follower);
+                        ApiResponse stale = read(follower);
                         assertThat(stale.body()).asString().isEqualTo("old");
                         assertThat(stale.lastContactMillis()).isGreaterThanOrEqualTo(ageMillis);
                         return ageMillis > 1_000;

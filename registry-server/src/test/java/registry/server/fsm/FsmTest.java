@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import registry.api.ApiException;
 import registry.api.CatalogRegistration;
 import registry.api.KvWrite;
-import registry.common.os.HeapUse;
+import registry.common.os.HeapMonitor;
 import registry.server.catalog.CatalogOp;
 import registry.server.kv.KvOp;
 import registry.server.state.Op;
@@ -34,7 +34,7 @@ class FsmTest {
 
     @Test
     void aCommandOfAnotherVersionStopsTheServer() {
-        byte[] command = Command.encode(set("a"), 0, 0);
+        byte[] command = CommandCodec.encode(set("a"), 0, 0);
         command[0] = 2;
         assertThatThrownBy(() -> fsm.apply(7, command)).isInstanceOf(IllegalStateException.class);
         assertThat(halted)
@@ -45,13 +45,13 @@ class FsmTest {
     @Test
     void dataThatNeedsMoreThanTheHeapIsNotLoaded() {
         Fsm full = fsm(155);
-        byte[] command = Command.encode(set("a"), 0, 0);
+        byte[] command = CommandCodec.encode(set("a"), 0, 0);
         assertThatThrownBy(() -> full.apply(1, command)).isInstanceOf(OutOfMemoryError.class);
     }
 
     @Test
     void aStateGoesBeforeAnotherThatHasNoRoomBesideIt() throws IOException {
-        fsm.apply(1, Command.encode(set("a"), 0, 0));
+        fsm.apply(1, CommandCodec.encode(set("a"), 0, 0));
         var saved = new ByteArrayOutputStream();
         fsm.snapshot().writeTo(saved);
         var indexes = new ArrayList<Long>();
@@ -73,13 +73,14 @@ class FsmTest {
     /** With so much in use of a heap of 160 bytes. */
     private Fsm fsm(int used) {
         var heap =
-                new HeapUse(160, () -> used, () -> new HeapUse.Old(used, used), () -> {}, () -> 0);
+                new HeapMonitor(
+                        160, () -> used, () -> new HeapMonitor.Old(used, used), () -> {}, () -> 0);
         return new Fsm(store, nanos::get, () -> {}, () -> {}, halted::add, heap);
     }
 
     @Test
     void anUnknownTypeStopsTheServer() {
-        byte[] command = Command.encode(set("a"), 0, 0);
+        byte[] command = CommandCodec.encode(set("a"), 0, 0);
         command[1] = 99;
         assertThatThrownBy(() -> fsm.apply(7, command)).isInstanceOf(IllegalStateException.class);
         assertThat(halted).containsExactly("command 7 cannot be read: it has the unknown type 99");
@@ -104,7 +105,7 @@ class FsmTest {
                                     check.serviceId = "nope";
                                 })),
                         false);
-        Object result = fsm.apply(3, Command.encode(new CatalogOp.Register(bare), 5, 0));
+        Object result = fsm.apply(3, CommandCodec.encode(new CatalogOp.Register(bare), 5, 0));
         assertThat(result).isInstanceOf(ApiException.class);
         assertThat(store.current().index()).isEqualTo(3);
         assertThat(store.current().time()).isEqualTo(5);
@@ -113,7 +114,7 @@ class FsmTest {
 
     @Test
     void contentThatIsNotTheOpsIsARefusal() {
-        byte[] command = Command.encode(set("a"), 0, 0);
+        byte[] command = CommandCodec.encode(set("a"), 0, 0);
         command[command.length - 1] = 'x'; // the last brace
         assertThat(fsm.apply(1, command))
                 .isInstanceOfSatisfying(
@@ -127,8 +128,8 @@ class FsmTest {
     void whoWaitsIsWokenOnceForAllThatWasApplied() {
         var waiter = new Thread();
         store.watches().register(List.of("kv"), waiter);
-        fsm.apply(1, Command.encode(set("a"), 0, 0));
-        fsm.apply(2, Command.encode(set("b"), 0, 0));
+        fsm.apply(1, CommandCodec.encode(set("a"), 0, 0));
+        fsm.apply(2, CommandCodec.encode(set("b"), 0, 0));
         assertThat(woken).isEmpty();
         fsm.applied();
         assertThat(woken).containsExactly(waiter);
@@ -139,16 +140,16 @@ class FsmTest {
 
     @Test
     void timeOnlyGrows() {
-        fsm.apply(1, Command.encode(set("a"), 1000, 0));
-        fsm.apply(2, Command.encode(set("b"), 10, 0));
+        fsm.apply(1, CommandCodec.encode(set("a"), 1000, 0));
+        fsm.apply(2, CommandCodec.encode(set("b"), 10, 0));
         assertThat(store.current().time()).isEqualTo(1000);
-        fsm.apply(3, Command.encode(set("c"), 1001, 0));
+        fsm.apply(3, CommandCodec.encode(set("c"), 1001, 0));
         assertThat(store.current().time()).isEqualTo(1001);
     }
 
     @Test
     void aLeadersTimeGoesOnFromTheStateItTookOver() {
-        fsm.apply(1, Command.encode(set("a"), 1000, 0));
+        fsm.apply(1, CommandCodec.encode(set("a"), 1000, 0));
         nanos.set(5_000_000_000L);
         fsm.leading(2);
         assertThat(fsm.leadingTerm()).isEqualTo(2);
@@ -162,19 +163,19 @@ class FsmTest {
 
     @Test
     void aSnapshotIsOfTheMomentItWasTaken() throws Exception {
-        fsm.apply(1, Command.encode(set("a"), 1, 0));
+        fsm.apply(1, CommandCodec.encode(set("a"), 1, 0));
         var snapshot = fsm.snapshot();
-        fsm.apply(2, Command.encode(set("b"), 2, 0));
+        fsm.apply(2, CommandCodec.encode(set("b"), 2, 0));
         var out = new java.io.ByteArrayOutputStream();
         snapshot.writeTo(out);
         fsm.load(new ByteArrayInputStream(out.toByteArray()));
         assertThat(store.current().index()).isEqualTo(1);
-        assertThat(fsm.apply(2, Command.encode(set("b"), 2, 0))).isEqualTo(true);
+        assertThat(fsm.apply(2, CommandCodec.encode(set("b"), 2, 0))).isEqualTo(true);
     }
 
     @Test
     void whatIsNoSnapshotIsRefusedAndTheStateStays() throws Exception {
-        fsm.apply(1, Command.encode(set("a"), 1, 0));
+        fsm.apply(1, CommandCodec.encode(set("a"), 1, 0));
         var out = new java.io.ByteArrayOutputStream();
         fsm.snapshot().writeTo(out);
         byte[] good = out.toByteArray();

@@ -15,15 +15,15 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
-import registry.server.dedup.DedupOp;
 import registry.rpc.RequestId;
+import registry.server.acl.AclTables;
+import registry.server.acl.NodeToken;
+import registry.server.dedup.DedupOp;
 import registry.server.session.SessionOp;
 import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
 import registry.server.state.Tx;
-import registry.server.acl.AclTables;
-import registry.server.acl.NodeToken;
 
 /**
  * Pins the encoding of every command and every table row. The names of record components and enum
@@ -68,8 +68,8 @@ class GoldenEncodingTest {
         String request = "0163" + "0000000000000005" + "0000000000000004" + "00000007";
         String body = hex("{\"ID\":\"s\"}");
 
-        assertThat(Command.encode(op, 2, 3)).isEqualTo(bytes("0106" + times + body));
-        assertThat(Command.encode(new DedupOp(new RequestId("c", 5, 4), 7, op), 2, 3))
+        assertThat(CommandCodec.encode(op, 2, 3)).isEqualTo(bytes("0106" + times + body));
+        assertThat(CommandCodec.encode(new DedupOp(new RequestId("c", 5, 4), 7, op), 2, 3))
                 .isEqualTo(bytes("0114" + times + request + "06" + body));
     }
 

@@ -11,7 +11,7 @@ import registry.api.KvWrite;
 import registry.api.KvWrite.Verb;
 import registry.api.Session;
 import registry.server.TestServer;
-import registry.server.leader.Members;
+import registry.server.leader.MembershipView;
 
 class KvEndpointTest {
     @AutoClose private final TestServer test = new TestServer();
@@ -51,9 +51,9 @@ class KvEndpointTest {
         test.put("b", "1");
         assertThat(test.index("GET /v1/kv/", "a/", "recurse")).isEqualTo(3);
         test.nanos.addAndGet(Duration.ofMinutes(14).toNanos());
-        test.members.put("x", "", 0, Members.State.LEAVING);
+        test.members.put("x", "", 0, MembershipView.State.LEAVING);
         test.nanos.addAndGet(Duration.ofMinutes(2).toNanos());
-        test.members.put("x", "", 0, Members.State.LEAVING);
+        test.members.put("x", "", 0, MembershipView.State.LEAVING);
         org.awaitility.Awaitility.await().until(() -> test.consensus.index() == 5);
         assertThat(test.index("GET /v1/kv/", "a/", "recurse")).isEqualTo(3);
         assertThat(test.index("GET /v1/kv/", "", "recurse")).isEqualTo(4);

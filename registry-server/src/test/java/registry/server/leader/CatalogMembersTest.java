@@ -10,8 +10,8 @@ import java.util.UUID;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import registry.server.TestServer;
 import registry.rpc.ServerRequest;
+import registry.server.TestServer;
 
 /** Checks what the catalog and the health summary make of the members of another cluster. */
 class CatalogMembersTest {
@@ -28,9 +28,9 @@ class CatalogMembersTest {
                 name,
                 "10.0.0.1",
                 rpcPort,
-                Members.State.ALIVE,
+                MembershipView.State.ALIVE,
                 id,
-                Map.of(Members.CLUSTER_ID, clusterId));
+                Map.of(MembershipView.CLUSTER_ID, clusterId));
     }
 
     private List<String> nodes() {

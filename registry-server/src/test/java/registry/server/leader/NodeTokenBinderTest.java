@@ -19,17 +19,17 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
+import registry.rpc.TokenContext;
 import registry.server.TestServer;
+import registry.server.acl.AclTables;
+import registry.server.acl.StateTokenResolver;
 import registry.server.acl.policy.Authorizer;
 import registry.server.acl.policy.DefaultPolicy;
 import registry.server.catalog.CatalogTable;
 import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
-import registry.rpc.CurrentToken;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
-import registry.server.acl.AclTables;
-import registry.server.acl.Tokens;
 
 /** Agents that write their node with the secrets that they announce in gossip. */
 class NodeTokenBinderTest {
@@ -49,10 +49,15 @@ class NodeTokenBinderTest {
     }
 
     private void announce(String node, String id, String secret) {
-        member(node, id, Members.State.ALIVE, Map.of(Tokens.NODE_FACT, Tokens.digest(secret)));
+        member(
+                node,
+                id,
+                MembershipView.State.ALIVE,
+                Map.of(StateTokenResolver.NODE_FACT, StateTokenResolver.digest(secret)));
     }
 
-    private void member(String node, String id, Members.State state, Map<String, String> facts) {
+    private void member(
+            String node, String id, MembershipView.State state, Map<String, String> facts) {
         test.members.put(node, "10.0.0.1", 0, state, id, facts);
     }
 
@@ -67,11 +72,12 @@ class NodeTokenBinderTest {
     }
 
     private void awaitBound(String node, String secret) {
-        await().until(() -> Tokens.digest(secret).equals(AclTables.boundTo(state(), node)));
+        await().until(() ->
+                StateTokenResolver.digest(secret).equals(AclTables.boundTo(state(), node)));
     }
 
     private boolean writes(String secret, String node) {
-        return CurrentToken.as(
+        return TokenContext.as(
                 secret,
                 () ->
                         test.register(
@@ -88,7 +94,7 @@ class NodeTokenBinderTest {
     }
 
     private void deregister(String node) {
-        CurrentToken.as("root", () -> test.deregister("{\"Node\": \"" + node + "\"}"));
+        TokenContext.as("root", () -> test.deregister("{\"Node\": \"" + node + "\"}"));
     }
 
     @Test
@@ -107,10 +113,14 @@ class NodeTokenBinderTest {
 
     @ParameterizedTest
     @EnumSource(names = {"ALIVE", "LEAVING", "FAILED", "LEFT"})
-    void inventedMemberCannotTakeOverOrRemoveExternalNode(Members.State state) {
-        CurrentToken.as(
+    void inventedMemberCannotTakeOverOrRemoveExternalNode(MembershipView.State state) {
+        TokenContext.as(
                 "root", () -> test.register("{\"Node\": \"db\", \"Address\": \"10.0.0.5\"}"));
-        member("db", ANOTHER, state, Map.of(Tokens.NODE_FACT, Tokens.digest("forged")));
+        member(
+                "db",
+                ANOTHER,
+                state,
+                Map.of(StateTokenResolver.NODE_FACT, StateTokenResolver.digest("forged")));
         awaitReconciliation();
 
         assertThatThrownBy(() -> writes("forged", "db"))
@@ -121,7 +131,7 @@ class NodeTokenBinderTest {
 
     @Test
     void inventedMemberCannotRenameExternalNodeByItsId() {
-        CurrentToken.as(
+        TokenContext.as(
                 "root",
                 () ->
                         test.register(
@@ -139,16 +149,16 @@ class NodeTokenBinderTest {
                 "web",
                 "10.6.6.6",
                 0,
-                Members.State.ALIVE,
+                MembershipView.State.ALIVE,
                 WEB,
-                Map.of(Tokens.NODE_FACT, Tokens.digest("first")));
+                Map.of(StateTokenResolver.NODE_FACT, StateTokenResolver.digest("first")));
         await().until(() -> {
             test.nanos.addAndGet(CatalogMembers.CONFIRMATION_DELAY.toNanos());
             return serfHealth("web").equals(HealthCheck.CRITICAL);
         });
         assertThat(CatalogTable.node(state(), "web").address()).isEqualTo("10.0.0.1");
 
-        CurrentToken.as(
+        TokenContext.as(
                 "first",
                 () ->
                         test.register(
@@ -159,12 +169,12 @@ class NodeTokenBinderTest {
 
     @Test
     void gossipDoesNotReleaseTheNameOfAgentThatStillResponds() {
-        test.members.respondToProbes("web", Members.ProbeResult.RUNNING);
-        member("web", WEB, Members.State.LEFT, Map.of());
+        test.members.respondToProbes("web", MembershipView.ProbeResult.RUNNING);
+        member("web", WEB, MembershipView.State.LEFT, Map.of());
         awaitReconciliation();
-        assertThat(AclTables.boundTo(state(), "web")).isEqualTo(Tokens.digest("first"));
+        assertThat(AclTables.boundTo(state(), "web")).isEqualTo(StateTokenResolver.digest("first"));
 
-        test.members.respondToProbes("web", Members.ProbeResult.AGENT_DOWN);
+        test.members.respondToProbes("web", MembershipView.ProbeResult.AGENT_DOWN);
         await().until(() -> {
             test.nanos.addAndGet(Duration.ofSeconds(1).toNanos());
             return AclTables.boundTo(state(), "web") == null;
@@ -195,7 +205,7 @@ class NodeTokenBinderTest {
 
     @Test
     void agentThatStartsAgainWithItsSecretIsKnown() {
-        member("web", WEB, Members.State.FAILED, Map.of());
+        member("web", WEB, MembershipView.State.FAILED, Map.of());
         announce("web", WEB, "first");
         assertThat(writes("first", "web")).isTrue();
     }
@@ -214,8 +224,10 @@ class NodeTokenBinderTest {
     @Test
     void secretIsPartOfTheServersSnapshots() {
         var tokens =
-                new Tokens(
-                        "dc1", DefaultPolicy.DENY, _ -> List.of(new Tokens.Claim("web", "", true)));
+                new StateTokenResolver(
+                        "dc1",
+                        DefaultPolicy.DENY,
+                        _ -> List.of(new StateTokenResolver.Claim("web", "", true)));
 
         assertThat(tokens.resolve(state(), "first").accessor()).isEqualTo("node web");
         assertThat(tokens.resolve(state(), "second").accessor()).isEqualTo(Authorizer.ANONYMOUS);
@@ -223,7 +235,7 @@ class NodeTokenBinderTest {
 
     @Test
     void agentOfAnEarlierVersionIsBoundWhenItAnnouncesASecret() {
-        member("old", ANOTHER, Members.State.ALIVE, Map.of());
+        member("old", ANOTHER, MembershipView.State.ALIVE, Map.of());
         await().until(() -> CatalogTable.node(state(), "old") != null);
         announce("db", "aaaaaaaa-1111-2222-3333-444444444404", "third");
         awaitBound("db", "third");
@@ -254,8 +266,9 @@ class NodeTokenBinderTest {
     void secretOfAnAgentThatHasLeftIsUnknownAtOnce() {
         assertThat(writes("first", "web")).isTrue();
 
-        Map<String, String> facts = Map.of(Tokens.NODE_FACT, Tokens.digest("first"));
-        member("web", WEB, Members.State.LEFT, facts);
+        Map<String, String> facts =
+                Map.of(StateTokenResolver.NODE_FACT, StateTokenResolver.digest("first"));
+        member("web", WEB, MembershipView.State.LEFT, facts);
 
         assertThatThrownBy(() -> writes("first", "web")).hasMessage("ACL not found");
     }

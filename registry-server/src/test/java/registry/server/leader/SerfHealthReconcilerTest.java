@@ -11,7 +11,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import registry.server.TestServer;
-import registry.server.leader.Members.ProbeResult;
+import registry.server.leader.MembershipView.ProbeResult;
 
 class SerfHealthReconcilerTest {
     private static final String NODE_ID = "11111111-2222-3333-4444-555555555501";
@@ -20,7 +20,7 @@ class SerfHealthReconcilerTest {
 
     @BeforeEach
     void oneServer() {
-        test.members.put("n1", "127.0.0.1", 8300, Members.State.ALIVE);
+        test.members.put("n1", "127.0.0.1", 8300, MembershipView.State.ALIVE);
         await().until(() -> health("n1").contains("\"passing\""));
     }
 
@@ -41,24 +41,24 @@ class SerfHealthReconcilerTest {
 
     @Test
     void aFailedMemberTurnsCriticalAndBack() {
-        test.members.put("n2", "10.0.0.2", 0, Members.State.ALIVE);
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
         await().until(() -> health("n2").contains("\"passing\""));
-        test.members.put("n2", "10.0.0.2", 0, Members.State.FAILED);
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.FAILED);
         await().until(() -> health("n2").contains("\"Status\":\"critical\""));
         assertThat(health("n2")).contains("\"Output\":\"Agent not live or unreachable\"");
-        test.members.put("n2", "10.0.0.2", 0, Members.State.ALIVE);
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
         await().until(() -> health("n2").contains("\"passing\""));
         assertThat(test.text("GET /v1/catalog/services", "")).isEqualTo("{\"consul\":[]}");
     }
 
     @Test
     void aMemberThatLeftIsDeregistered() {
-        test.members.put("n2", "10.0.0.2", 0, Members.State.ALIVE);
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
         await().until(() -> health("n2").contains("\"passing\""));
-        test.members.put("n2", "10.0.0.2", 0, Members.State.LEFT);
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.LEFT);
         await().until(() -> test.text("GET /v1/catalog/node/", "n2").equals("null"));
-        test.members.put("n1", "127.0.0.1", 8300, Members.State.LEFT);
-        test.members.put("n3", "10.0.0.3", 0, Members.State.ALIVE);
+        test.members.put("n1", "127.0.0.1", 8300, MembershipView.State.LEFT);
+        test.members.put("n3", "10.0.0.3", 0, MembershipView.State.ALIVE);
         await().until(() -> health("n3").contains("\"passing\""));
         assertThat(test.text("GET /v1/catalog/node/", "n1")).isNotEqualTo("null");
     }
@@ -70,9 +70,9 @@ class SerfHealthReconcilerTest {
                 {"Node":"n2","Address":"10.0.0.2","TaggedAddresses":{"lan":"10.0.0.2"},
                  "NodeMeta":{"os":"linux"}}\
                 """);
-        test.members.put("n2", "10.0.0.2", 0, Members.State.ALIVE);
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
         await().until(() -> health("n2").contains("\"passing\""));
-        test.members.put("n2", "10.0.0.99", 0, Members.State.ALIVE);
+        test.members.put("n2", "10.0.0.99", 0, MembershipView.State.ALIVE);
         await().until(() -> test.text("GET /v1/catalog/node/", "n2").contains("10.0.0.99"));
         assertThat(test.text("GET /v1/catalog/node/", "n2"))
                 .contains("\"TaggedAddresses\":{\"lan\":\"10.0.0.2\"},\"Meta\":{\"os\":\"linux\"}");
@@ -81,15 +81,15 @@ class SerfHealthReconcilerTest {
     @Test
     void nothingIsProposedWhenAllIsThere() {
         long index = test.consensus.index();
-        test.members.put("n1", "127.0.0.1", 8300, Members.State.ALIVE);
-        test.members.put("n2", "10.0.0.2", 0, Members.State.ALIVE);
+        test.members.put("n1", "127.0.0.1", 8300, MembershipView.State.ALIVE);
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
         await().until(() -> health("n2").contains("\"passing\""));
         assertThat(test.consensus.index()).isEqualTo(index + 1);
     }
 
     /** Makes n2 a passing node that gossip does not know when a new term starts. */
     private void restartWithoutMember(ProbeResult probeResult) {
-        test.members.put("n2", "10.0.0.2", 0, Members.State.ALIVE, NODE_ID);
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, NODE_ID);
         await().until(() -> health("n2").contains("\"passing\""));
         test.consensus.depose();
         test.members.forget("n2");
@@ -135,8 +135,8 @@ class SerfHealthReconcilerTest {
     /** A server that was partitioned considers all other members failed. */
     @ParameterizedTest
     @EnumSource(names = {"FAILED", "LEFT"})
-    void newLeaderIgnoresOutdatedRecordOfMemberThatResponds(Members.State outdated) {
-        test.members.put("n2", "10.0.0.2", 0, Members.State.ALIVE, NODE_ID);
+    void newLeaderIgnoresOutdatedRecordOfMemberThatResponds(MembershipView.State outdated) {
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, NODE_ID);
         await().until(() -> health("n2").contains("\"passing\""));
         test.consensus.depose();
         test.members.put("n2", "10.0.0.2", 0, outdated, NODE_ID);
@@ -176,9 +176,9 @@ class SerfHealthReconcilerTest {
 
     @Test
     void aFailedMemberThatGossipForgetsIsDeregistered() {
-        test.members.put("n2", "10.0.0.2", 0, Members.State.ALIVE);
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
         await().until(() -> health("n2").contains("\"passing\""));
-        test.members.put("n2", "10.0.0.2", 0, Members.State.FAILED);
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.FAILED);
         await().until(() -> health("n2").contains("\"critical\""));
         test.members.forget("n2");
         await().until(() -> test.text("GET /v1/catalog/node/", "n2").equals("null"));
@@ -186,14 +186,14 @@ class SerfHealthReconcilerTest {
 
     private void pass(Duration time) {
         test.nanos.addAndGet(time.toNanos());
-        test.members.put("n4", "10.0.0.4", 0, Members.State.LEAVING);
+        test.members.put("n4", "10.0.0.4", 0, MembershipView.State.LEAVING);
     }
 
     @Test
     void onlyALeaderReconciles() {
         test.consensus.depose();
         long index = test.consensus.index();
-        test.members.put("n2", "10.0.0.2", 0, Members.State.ALIVE);
+        test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE);
         assertThat(test.consensus.index()).isEqualTo(index);
         test.consensus.elect();
         await().until(() -> health("n2").contains("\"passing\""));
@@ -201,8 +201,8 @@ class SerfHealthReconcilerTest {
 
     @Test
     void aMemberThatCantBeRegisteredDoesNotHideTheOthers() {
-        test.members.put("n2", "", 0, Members.State.ALIVE);
-        test.members.put("n3", "10.0.0.3", 0, Members.State.ALIVE);
+        test.members.put("n2", "", 0, MembershipView.State.ALIVE);
+        test.members.put("n3", "10.0.0.3", 0, MembershipView.State.ALIVE);
         await().until(() -> health("n3").contains("\"passing\""));
         assertThat(test.text("GET /v1/catalog/node/", "n2")).isEqualTo("null");
     }
@@ -222,9 +222,9 @@ class SerfHealthReconcilerTest {
         }
         // One has a new ID, the other one the ID of a node that had another name.
         String fresh = "11111111-2222-3333-4444-555555555599";
-        test.members.put("n2", "10.0.0.9", 0, Members.State.ALIVE, fresh);
+        test.members.put("n2", "10.0.0.9", 0, MembershipView.State.ALIVE, fresh);
         await().until(() -> test.text("GET /v1/catalog/node/", "n2").contains(fresh));
-        test.members.put("n3", "10.0.0.8", 0, Members.State.ALIVE, first);
+        test.members.put("n3", "10.0.0.8", 0, MembershipView.State.ALIVE, first);
         await().until(() -> test.text("GET /v1/catalog/node/", "n3").contains(first));
         for (String node : new String[] {"n2", "n3"}) {
             await().until(() -> health(node).contains("\"passing\""));

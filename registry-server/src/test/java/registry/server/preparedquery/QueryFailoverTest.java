@@ -14,10 +14,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.ApiException;
 import registry.api.json.Json;
-import registry.server.TestServer;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.TestServer;
 
 /** A server among four datacenters: one has the service, one has not, one is away. */
 class QueryFailoverTest {
@@ -44,7 +44,7 @@ class QueryFailoverTest {
 
     private static final class Away implements ServerClient {
         @Override
-        public Answer read(ServerRequest request) {
+        public ApiResponse read(ServerRequest request) {
             throw new ApiException(ApiException.Kind.UNREACHABLE, "away");
         }
     }

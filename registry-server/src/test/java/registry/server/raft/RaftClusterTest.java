@@ -31,9 +31,9 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.rocksdb.RocksDBException;
 import registry.api.ApiException;
+import registry.rpc.transport.Transport;
 import registry.server.config.ServerConfig;
 import registry.server.storage.TornStore;
-import registry.rpc.transport.Transport;
 
 /** Three servers in one process, over real connections and real stores. */
 @Execution(ExecutionMode.CONCURRENT)
@@ -112,7 +112,7 @@ class RaftClusterTest {
                                         Optional::isPresent)
                                 .orElseThrow();
 
-                assertThat(newLeader.consensus.propose(Ledger.command(1, 0)))
+                assertThat(newLeader.consensus.propose(RecordingStateMachine.command(1, 0)))
                         .failsWithin(Duration.ZERO)
                         .withThrowableThat()
                         .withMessageContaining("No cluster leader");
@@ -155,7 +155,9 @@ class RaftClusterTest {
                 .until(() ->
                         members.values().stream()
                                 .filter(member -> !member.consensus.isLeader())
-                                .map(member -> member.consensus.propose(Ledger.command(1, 1)))
+                                .map(member ->
+                                        member.consensus.propose(
+                                                RecordingStateMachine.command(1, 1)))
                                 .allMatch(CompletableFuture::isCompletedExceptionally));
     }
 
@@ -258,7 +260,7 @@ class RaftClusterTest {
     private void change(String raftId, boolean voter) {
         await().atMost(60, SECONDS)
                 .until(() -> {
-                    JraftConsensus by = leader().consensus;
+                    JraftNode by = leader().consensus;
                     try {
                         if (!voter) {
                             by.members().change(new MemberChange.AddLearner(raftId));
@@ -275,7 +277,7 @@ class RaftClusterTest {
                 });
     }
 
-    private static boolean has(JraftConsensus group, String raftId, boolean voter) {
+    private static boolean has(JraftNode group, String raftId, boolean voter) {
         return group.members().peers().stream()
                 .anyMatch(peer -> peer.id().equals(raftId) && peer.voter() == voter);
     }
@@ -373,7 +375,7 @@ class RaftClusterTest {
         }
         List<CompletableFuture<Object>> proposals = new ArrayList<>();
         for (int i = 1; i < 30; i++) {
-            proposals.add(leader.consensus.propose(Ledger.command(i, 400_000)));
+            proposals.add(leader.consensus.propose(RecordingStateMachine.command(i, 400_000)));
         }
         proposals.forEach(proposal -> proposal.orTimeout(30, SECONDS).join());
         assertThat(leader.ledger.leadingTerm()).isEqualTo(term);
@@ -388,7 +390,10 @@ class RaftClusterTest {
             await().atMost(20, SECONDS).until(() -> member.ledger.numbers().length == 16);
         }
         write(leader, 16, 17, RaftConnections.MAX_COMMAND_BYTES - Long.BYTES);
-        assertThat(leader.consensus.propose(Ledger.command(17, RaftConnections.MAX_COMMAND_BYTES)))
+        assertThat(
+                        leader.consensus.propose(
+                                RecordingStateMachine.command(
+                                        17, RaftConnections.MAX_COMMAND_BYTES)))
                 .isCompletedExceptionally();
         for (Member member : members.values()) {
             await().atMost(20, SECONDS).until(() -> member.ledger.numbers().length == 17);
@@ -426,7 +431,9 @@ class RaftClusterTest {
             Member now = through;
             List<CompletableFuture<Object>> proposals =
                     missing.stream()
-                            .map(number -> now.consensus.propose(Ledger.command(number, ballast)))
+                            .map(number ->
+                                    now.consensus.propose(
+                                            RecordingStateMachine.command(number, ballast)))
                             .toList();
             if (proposals.stream().allMatch(RaftClusterTest::isAcknowledged)) {
                 return;
@@ -470,15 +477,15 @@ class RaftClusterTest {
         private final String raftId;
         private TornStore store;
         private Transport transport;
-        private JraftConsensus consensus;
-        private Ledger ledger = new Ledger();
+        private JraftNode consensus;
+        private RecordingStateMachine ledger = new RecordingStateMachine();
         private volatile boolean running;
         private volatile long quorumMillis = -1;
 
         Member(String name) throws IOException {
             dir = tmp.resolve(name);
             open();
-            RaftDisk disk = new RaftDisk(store, dir, name);
+            RaftStorage disk = new RaftStorage(store, dir, name);
             disk.bind("c1", List.of());
             raftId = disk.raftId();
         }
@@ -489,13 +496,13 @@ class RaftClusterTest {
 
         void start(List<String> founders) throws IOException {
             ServerConfig config = TestServer.config(dir, 40_000, raftMultiplier);
-            RaftDisk disk = new RaftDisk(store, config.dataDir(), config.nodeName());
+            RaftStorage disk = new RaftStorage(store, config.dataDir(), config.nodeName());
             if (!founders.isEmpty()) {
                 disk.bind("c1", founders);
             }
             transport = new Transport(() -> "c1", null);
             consensus =
-                    new JraftConsensus(
+                    new JraftNode(
                             disk,
                             config,
                             ledger,
@@ -517,7 +524,7 @@ class RaftClusterTest {
         void stop() {
             if (running) {
                 running = false;
-                ledger = new Ledger();
+                ledger = new RecordingStateMachine();
                 consensus.close();
                 transport.close();
                 store.close();

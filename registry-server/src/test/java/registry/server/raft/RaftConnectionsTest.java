@@ -28,13 +28,13 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.server.config.ServerConfig;
 import registry.rpc.encryption.Admission.Role;
-import registry.server.storage.NodeStore;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
 import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
+import registry.server.config.ServerConfig;
+import registry.server.storage.NodeStore;
 
 /** A peer that takes every message and answers none. */
 class RaftConnectionsTest {
@@ -134,7 +134,7 @@ class RaftConnectionsTest {
         try (var transport = new Transport(() -> "c1", null);
                 NodeStore store = NodeStore.open(dir)) {
             ServerConfig config = TestServer.config(dir, TestServer.SNAPSHOT_BYTES);
-            RaftDisk disk = new RaftDisk(store, config.dataDir(), config.nodeName());
+            RaftStorage disk = new RaftStorage(store, config.dataDir(), config.nodeName());
             disk.bind("c1", List.of(disk.raftId(), "peer"));
             InetSocketAddress at = transport.listen(LOOPBACK);
             AppendEntriesRequest probe =
@@ -156,11 +156,11 @@ class RaftConnectionsTest {
                                             .setType(EntryType.ENTRY_TYPE_DATA)
                                             .setDataLen(10))
                             .build();
-            try (JraftConsensus follower =
-                    new JraftConsensus(
+            try (JraftNode follower =
+                    new JraftNode(
                             disk,
                             config,
-                            new Ledger(),
+                            new RecordingStateMachine(),
                             disk::halt,
                             transport,
                             this::address,

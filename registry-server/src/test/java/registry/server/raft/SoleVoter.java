@@ -4,33 +4,32 @@ import java.io.IOException;
 import java.util.List;
 import java.util.UUID;
 import java.util.function.BiConsumer;
+import registry.rpc.transport.Transport;
 import registry.server.config.ServerConfig;
 import registry.server.storage.NodeStore;
-import registry.rpc.transport.Transport;
 
 /** Consensus of one server alone. */
 public final class SoleVoter {
     private SoleVoter() {}
 
     /** Returns before it leads. */
-    public static JraftConsensus start(
-            NodeStore store, ServerConfig config, StateMachine stateMachine) throws IOException {
-        RaftDisk disk = new RaftDisk(store, config.dataDir(), config.nodeName());
+    public static JraftNode start(NodeStore store, ServerConfig config, StateMachine stateMachine)
+            throws IOException {
+        RaftStorage disk = new RaftStorage(store, config.dataDir(), config.nodeName());
         if (disk.clusterId().isEmpty()) {
             disk.bind(UUID.randomUUID().toString(), List.of(disk.raftId()));
         }
         return start(disk, config, stateMachine, disk::halt, new RaftListener() {});
     }
 
-    static JraftConsensus start(
-            RaftDisk disk,
+    static JraftNode start(
+            RaftStorage disk,
             ServerConfig config,
             StateMachine stateMachine,
             BiConsumer<String, Throwable> fatal,
             RaftListener listener)
             throws IOException {
         var closed = new Transport(disk::clusterId, null);
-        return new JraftConsensus(
-                disk, config, stateMachine, fatal, closed, raftId -> null, listener);
+        return new JraftNode(disk, config, stateMachine, fatal, closed, raftId -> null, listener);
     }
 }

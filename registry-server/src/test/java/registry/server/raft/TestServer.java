@@ -8,8 +8,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import registry.api.AutopilotConfig;
-import registry.server.config.AclConfig;
 import registry.rpc.BodyLimits;
+import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
 import registry.server.storage.NodeStore;
 
@@ -17,11 +17,11 @@ import registry.server.storage.NodeStore;
 final class TestServer implements AutoCloseable {
     static final long SNAPSHOT_BYTES = 16 << 20;
 
-    final Ledger ledger;
-    final JraftConsensus consensus;
+    final RecordingStateMachine ledger;
+    final JraftNode consensus;
     private final NodeStore store;
 
-    private TestServer(NodeStore store, JraftConsensus consensus, Ledger ledger) {
+    private TestServer(NodeStore store, JraftNode consensus, RecordingStateMachine ledger) {
         this.store = store;
         this.consensus = consensus;
         this.ledger = ledger;
@@ -33,10 +33,10 @@ final class TestServer implements AutoCloseable {
     }
 
     static TestServer open(Path dir, long snapshotBytes) throws IOException {
-        Ledger ledger = new Ledger();
+        RecordingStateMachine ledger = new RecordingStateMachine();
         NodeStore store = NodeStore.open(dir);
         try {
-            JraftConsensus consensus = SoleVoter.start(store, config(dir, snapshotBytes), ledger);
+            JraftNode consensus = SoleVoter.start(store, config(dir, snapshotBytes), ledger);
             TestServer server = new TestServer(store, consensus, ledger);
             await().pollInterval(Duration.ofMillis(1))
                     .atMost(30, SECONDS)
@@ -49,8 +49,8 @@ final class TestServer implements AutoCloseable {
     }
 
     /** A disk that founds a cluster of one. */
-    static RaftDisk disk(NodeStore store, Path dir) throws IOException {
-        RaftDisk disk = new RaftDisk(store, dir, "agent-one");
+    static RaftStorage disk(NodeStore store, Path dir) throws IOException {
+        RaftStorage disk = new RaftStorage(store, dir, "agent-one");
         disk.bind("c1", List.of(disk.raftId()));
         return disk;
     }

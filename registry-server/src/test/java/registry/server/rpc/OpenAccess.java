@@ -1,12 +1,11 @@
 package registry.server.rpc;
 
 import registry.rpc.ServerRequest;
-
 import registry.server.acl.policy.Authorizer;
 import registry.server.state.State;
 
 /** Access control that is off. */
-public final class OpenAccess implements ReadAccess {
+public final class OpenAccess implements AclFilter {
     @Override
     public Authorizer caller(State state, ServerRequest request) {
         return Authorizer.ALLOW_ALL;

@@ -1,12 +1,5 @@
 package registry.server.rpc;
 
-import registry.rpc.Answer;
-import registry.rpc.Attempts;
-import registry.rpc.CurrentToken;
-import registry.rpc.Datacenters;
-import registry.rpc.RemoteServer;
-import registry.rpc.ServerRequest;
-
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -38,6 +31,14 @@ import registry.api.CatalogRegistration;
 import registry.api.HealthCheck;
 import registry.api.KvWrite;
 import registry.api.json.Json;
+import registry.rpc.ApiResponse;
+import registry.rpc.Datacenters;
+import registry.rpc.RemoteServer;
+import registry.rpc.RetryState;
+import registry.rpc.ServerRequest;
+import registry.rpc.TokenContext;
+import registry.rpc.transport.PeerDialer;
+import registry.rpc.transport.Transport;
 import registry.server.TestServer;
 import registry.server.acl.policy.DefaultPolicy;
 import registry.server.catalog.CatalogOp;
@@ -46,13 +47,11 @@ import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
 import registry.server.kv.KvOp;
-import registry.server.snapshot.Restore;
+import registry.server.snapshot.RestoreUploader;
 import registry.server.snapshot.SnapshotEndpoint;
 import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
-import registry.rpc.transport.PeerDialer;
-import registry.rpc.transport.Transport;
 
 /** Sends requests straight to the RPC port, as a peer that skips the agent's validation would. */
 class RequestLimitsTest {
@@ -65,8 +64,9 @@ class RequestLimitsTest {
                     new AclConfig(true, DefaultPolicy.ALLOW, "root", false, false));
     private final Transport serverTransport = new Transport(() -> "", null);
     private final Transport peerTransport = new Transport(() -> "", null);
-    private final ServerRpc rpc =
-            new ServerRpc(test.server, serverTransport, "n1", "127.0.0.1:8300", Datacenters.NONE);
+    private final LeaderForwarder rpc =
+            new LeaderForwarder(
+                    test.server, serverTransport, "n1", "127.0.0.1:8300", Datacenters.NONE);
     private RemoteServer remote;
 
     @BeforeEach
@@ -74,8 +74,7 @@ class RequestLimitsTest {
         serverTransport.serve(rpc.service());
         InetSocketAddress address = serverTransport.listen(new InetSocketAddress("127.0.0.1", 0));
         PeerDialer dialer =
-                peerTransport.dial(
-                        "", RpcService.clientProtocol("c1", _ -> {}), () -> address, 100);
+                peerTransport.dial("", RpcServer.clientProtocol("c1", _ -> {}), () -> address, 100);
         await().until(() -> dialer.connection() != null);
         // A forwarded request bypasses the router, so only the server's own checks apply.
         remote = new RemoteServer("n1", dialer, true);
@@ -90,8 +89,9 @@ class RequestLimitsTest {
         test.close();
     }
 
-    private Answer send(ServerRequest request) throws InterruptedException {
-        var attempts = new Attempts(null, 5_000, 5_000, Duration.ofSeconds(30), System.nanoTime());
+    private ApiResponse send(ServerRequest request) throws InterruptedException {
+        var attempts =
+                new RetryState(null, 5_000, 5_000, Duration.ofSeconds(30), System.nanoTime());
         return remote.ask(request, attempts);
     }
 
@@ -369,14 +369,14 @@ class RequestLimitsTest {
                     new KvOp.Write(
                             new KvWrite(KvWrite.Verb.SET, key, new byte[600_000], 0, 0, null)));
         }
-        CurrentToken.as(
+        TokenContext.as(
                 "root",
                 () -> {
                     byte[] archive =
                             TestServer.get(test.ask(SnapshotEndpoint.save(false).streamed(false)))
                                     .body();
                     try {
-                        new Restore(test.server).run(new ByteArrayInputStream(archive));
+                        new RestoreUploader(test.server).run(new ByteArrayInputStream(archive));
                     } catch (IOException e) {
                         throw new AssertionError(e);
                     }

@@ -1,10 +1,5 @@
 package registry.server.rpc;
 
-import registry.rpc.Answer;
-import registry.rpc.RemoteServer;
-import registry.rpc.RpcCodec;
-import registry.rpc.ServerRequest;
-
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.ByteArrayInputStream;
@@ -17,13 +12,17 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import registry.api.ApiException;
 import registry.api.json.Json;
+import registry.rpc.ApiResponse;
+import registry.rpc.RemoteServer;
+import registry.rpc.RpcCodec;
+import registry.rpc.ServerRequest;
 import registry.server.Corpus;
 import registry.server.TestServer;
+import registry.server.acl.AclRequestParser;
 import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
-import registry.server.acl.AclRequests;
 
 /**
  * Fuzzes the RPC messages of port 8300. A request that can be decoded is sent to a server, which
@@ -50,7 +49,7 @@ public final class RpcFuzzer {
 
     public static void fuzzerInitialize() throws IOException {
         new LogProposer(TEST.consensus, (Fsm) TEST.consensus.applier(), () -> 0)
-                .propose(AclRequests.begin("root"));
+                .propose(AclRequestParser.begin("root"));
         TEST.register(REGISTRATION);
         var snapshot = new ByteArrayOutputStream();
         TEST.consensus.applier().snapshot().writeTo(snapshot);
@@ -78,7 +77,7 @@ public final class RpcFuzzer {
                         Duration.ZERO,
                         "tag=t",
                         "filter=Node.Node==n"));
-        Corpus.add(RpcCodec.answer(Answer.json(Json.write(true)).with("Header", "value")));
+        Corpus.add(RpcCodec.answer(ApiResponse.json(Json.write(true)).with("Header", "value")));
         Corpus.add(RpcCodec.status(RemoteServer.Status.NONE));
         Corpus.add(RpcCodec.error(ApiException.noLeader()));
     }
@@ -88,14 +87,14 @@ public final class RpcFuzzer {
     }
 
     private static void add(ServerRequest request) throws IOException {
-        Corpus.add(new RpcCodec.Ask(false, 0, 1, null, request.withToken("root")).bytes());
+        Corpus.add(new RpcCodec.RpcRequest(false, 0, 1, null, request.withToken("root")).bytes());
     }
 
     public static void fuzzerTestOneInput(byte[] input) throws Exception {
         decode(() -> RpcCodec.answer(input, _ -> {}));
         decode(() -> RpcCodec.status(input));
         decode(() -> RpcCodec.piece(input));
-        RpcCodec.Ask ask = decode(() -> RpcCodec.Ask.of(input));
+        RpcCodec.RpcRequest ask = decode(() -> RpcCodec.RpcRequest.of(input));
         if (ask == null) {
             return;
         }
@@ -119,7 +118,7 @@ public final class RpcFuzzer {
     private static <T> T decode(Callable<T> decoder) throws Exception {
         try {
             return decoder.call();
-        } catch (RpcCodec.Malformed | ApiException expected) {
+        } catch (RpcCodec.MalformedFrameException | ApiException expected) {
             return null;
         }
     }

@@ -19,7 +19,7 @@ import registry.api.KvWrite;
 import registry.api.KvWrite.Verb;
 import registry.api.Session;
 import registry.server.TestServer;
-import registry.server.leader.Members;
+import registry.server.leader.MembershipView;
 
 class SessionEndpointTest {
     private static final long SECOND = 1_000_000_000;
@@ -188,7 +188,7 @@ class SessionEndpointTest {
     private void awaitLeaderDuties() {
         for (int i = 0; i < 2; i++) {
             String member = "m" + UUID.randomUUID();
-            test.members.put(member, "10.0.0.2", 0, Members.State.ALIVE);
+            test.members.put(member, "10.0.0.2", 0, MembershipView.State.ALIVE);
             await().atMost(Duration.ofSeconds(10))
                     .until(() -> !test.text("GET /v1/health/node/", member).equals("[]"));
         }

@@ -9,11 +9,11 @@ import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 import registry.server.Corpus;
 import registry.server.TestServer;
+import registry.server.acl.AclRequestParser;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
-import registry.server.acl.AclRequests;
 
 /**
  * Fuzzes the state in a Raft snapshot and the archive of {@code snapshot restore}. Input must be
@@ -36,7 +36,7 @@ public final class SnapshotFuzzer {
             test.write(
                     "POST /v1/query", "", Map.of("Name", "q", "Service", Map.of("Service", "s")));
             var log = new LogProposer(test.consensus, (Fsm) test.consensus.applier(), () -> 0);
-            log.propose(AclRequests.begin("secret"));
+            log.propose(AclRequestParser.begin("secret"));
             var snapshot = new ByteArrayOutputStream();
             test.consensus.applier().snapshot().writeTo(snapshot);
             Corpus.add(snapshot.toByteArray());

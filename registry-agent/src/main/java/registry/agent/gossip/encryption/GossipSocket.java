@@ -20,8 +20,8 @@ import registry.rpc.encryption.Admission;
 import registry.rpc.encryption.GossipKey;
 import registry.rpc.encryption.Handshake;
 import registry.rpc.encryption.Handshake.Session;
+import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
-import registry.rpc.encryption.RefusedException;
 
 /**
  * A TCP connection between members, encrypted or plain. Writing never blocks: a frozen peer holds
@@ -92,7 +92,7 @@ final class GossipSocket extends Socket {
         }
         // The check follows the registration, so that a concurrent removal cannot be missed.
         if (!sockets.keyring().contains(key)) {
-            throw new RefusedException("the gossip key was removed during the handshake");
+            throw new HandshakeRejectedException("the gossip key was removed during the handshake");
         }
     }
 
@@ -112,7 +112,7 @@ final class GossipSocket extends Socket {
         GossipSockets.later(sockets.handshakeTimeout, this::giveUp);
         try {
             if (!sockets.keyring().admits(getInetAddress())) {
-                throw new RefusedException(
+                throw new HandshakeRejectedException(
                         "its address is in no network of serf_lan_allowed_cidrs");
             }
             Session admitted = answer();
@@ -122,7 +122,8 @@ final class GossipSocket extends Socket {
                 throw new IOException("not a member, or only a probe");
             }
             if (!Admission.of(sockets.keyring()).admitsToGossip(admitted.key() != null)) {
-                throw new RefusedException("it does not encrypt its gossip, and this node does");
+                throw new HandshakeRejectedException(
+                        "it does not encrypt its gossip, and this node does");
             }
             if (probed != null) {
                 IdentityProbe.respond(admitted, sockets.probeResponder.respondTo(probed));

@@ -15,14 +15,14 @@ import org.jgroups.util.DefaultSocketFactory;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.common.limit.ConnectionLimit;
-import registry.common.limit.LogLimit;
-import registry.common.os.OpenFiles;
+import registry.common.limit.ConnectionLimiter;
+import registry.common.limit.LogRateLimiter;
+import registry.common.os.FileDescriptorLimit;
 import registry.rpc.encryption.GossipKey;
 import registry.rpc.encryption.Handshake;
+import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
-import registry.rpc.encryption.RefusedException;
-import registry.server.leader.Members.ProbeResult;
+import registry.server.leader.MembershipView.ProbeResult;
 
 /** Makes the TCP connections of gossip, and ends those that use a key when it is removed. */
 public final class GossipSockets extends DefaultSocketFactory {
@@ -37,10 +37,11 @@ public final class GossipSockets extends DefaultSocketFactory {
     final Set<GossipSocket> encrypted = ConcurrentHashMap.newKeySet();
 
     /** Connections that others have begun. All agents of a test cluster may have one address. */
-    final ConnectionLimit<GossipSocket> incoming =
-            new ConnectionLimit<>(Math.min(2048, OpenFiles.share(1)), 512, GossipSocket::end);
+    final ConnectionLimiter<GossipSocket> incoming =
+            new ConnectionLimiter<>(
+                    Math.min(2048, FileDescriptorLimit.share(1)), 512, GossipSocket::end);
 
-    private final LogLimit refusals = new LogLimit(Duration.ofSeconds(30));
+    private final LogRateLimiter refusals = new LogRateLimiter(Duration.ofSeconds(30));
 
     volatile IdentityProbe.Responder probeResponder = _ -> ProbeResult.NOT_FOUND;
 
@@ -76,7 +77,7 @@ public final class GossipSockets extends DefaultSocketFactory {
     /**
      * Checks that a member at that address accepts this node. Blocks.
      *
-     * @throws RefusedException when it does not
+     * @throws HandshakeRejectedException when it does not
      * @throws IOException when no member answers
      */
     public void probe(InetSocketAddress at, int millis) throws IOException {
@@ -106,7 +107,7 @@ public final class GossipSockets extends DefaultSocketFactory {
 
     /** Logs a connection that this node or the other end refused, of each host now and then. */
     void logRefusal(String event, @Nullable InetAddress peer, IOException why) {
-        if (why instanceof RefusedException && refusals.allows(event + peer)) {
+        if (why instanceof HandshakeRejectedException && refusals.allows(event + peer)) {
             String address = peer == null ? "unknown" : peer.getHostAddress();
             LOG.warn("{}: address={} reason=\"{}\"", event, address, why.getMessage());
         }

@@ -3,14 +3,14 @@ package registry.agent.http.forward;
 import registry.agent.config.AgentConfig;
 import registry.agent.gossip.Membership;
 import registry.agent.http.route.RouteTable;
+import registry.rpc.ServerClient;
+import registry.server.acl.AclEndpoint;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.health.HealthEndpoint;
 import registry.server.health.UiEndpoint;
 import registry.server.kv.KvEndpoint;
 import registry.server.preparedquery.QueryEndpoint;
-import registry.rpc.ServerClient;
 import registry.server.session.SessionEndpoint;
-import registry.server.acl.AclEndpoint;
 
 /** All routes whose answers are the servers'. */
 public final class ClusterRoutes {
@@ -21,9 +21,9 @@ public final class ClusterRoutes {
             ServerClient servers,
             AgentConfig config,
             Membership membership) {
-        var reads = new ReadHandler(servers, config);
+        var reads = new ForwardingHandler(servers, config);
         new OperatorRoutes(servers, reads, membership, config.node().datacenter()).addTo(table);
-        new HealthRoutes(reads).addTo(table);
+        new HealthSummaryRoutes(reads).addTo(table);
         reads.pass(table, KvEndpoint.ROUTES);
         reads.pass(table, SessionEndpoint.ROUTES);
         reads.pass(table, CatalogEndpoint.ROUTES);

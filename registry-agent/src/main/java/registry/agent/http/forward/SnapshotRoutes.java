@@ -11,17 +11,17 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
-import registry.agent.http.route.Need;
-import registry.agent.http.route.Request;
+import registry.agent.http.route.ApiRequest;
+import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
 import registry.api.ApiException;
 import registry.common.os.DiskIo;
 import registry.common.os.DurableFiles;
 import registry.common.os.PrivateFiles;
 import registry.consul.ConsulState;
-import registry.rpc.Answer;
-import registry.rpc.Trait;
-import registry.server.snapshot.Restore;
+import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
+import registry.server.snapshot.RestoreUploader;
 import registry.server.snapshot.SnapshotArchive;
 import registry.server.snapshot.SnapshotEndpoint;
 
@@ -33,7 +33,7 @@ final class SnapshotRoutes {
     /** What all servers can keep in memory while it is on its way. */
     private static final long MAX_ARCHIVE = 512L << 20;
 
-    private final ReadHandler reads;
+    private final ForwardingHandler reads;
     private final String datacenter;
 
     /** Where archives are kept until they are verified; null for the temporary directory. */
@@ -42,26 +42,26 @@ final class SnapshotRoutes {
     /** Whether what a killed process has left is removed. Guarded by this. */
     private boolean swept;
 
-    SnapshotRoutes(ReadHandler reads, AgentConfig config) {
+    SnapshotRoutes(ForwardingHandler reads, AgentConfig config) {
         this.reads = reads;
         this.datacenter = config.node().datacenter();
         this.dataDir = config.node().dataDir();
     }
 
     void addTo(RouteTable.Builder table) {
-        RouteTable.Builder all = table.with(Need.SERVERS);
-        all.add("GET", PATH, this::save, Trait.READ);
-        all.add("PUT", PATH, this::restore, Trait.UPLOAD);
+        RouteTable.Builder all = table.with(RequiredPermission.SERVERS);
+        all.add("GET", PATH, this::save, RouteFlag.READ);
+        all.add("PUT", PATH, this::restore, RouteFlag.UPLOAD);
     }
 
-    private Answer save(Request request) throws InterruptedException {
+    private ApiResponse save(ApiRequest request) throws InterruptedException {
         boolean stale = request.query().has("stale");
-        Answer reply = reads.servers(request).read(SnapshotEndpoint.save(stale));
-        return reply.withAll(ReadHandler.linesOf(reply));
+        ApiResponse reply = reads.servers(request).read(SnapshotEndpoint.save(stale));
+        return reply.withAll(ForwardingHandler.linesOf(reply));
     }
 
-    private Answer restore(Request request) throws IOException {
-        var restore = new Restore(reads.servers(request));
+    private ApiResponse restore(ApiRequest request) throws IOException {
+        var restore = new RestoreUploader(reads.servers(request));
         // Whoever may not do it is refused before he sends an archive.
         restore.drop();
         Path file = DiskIo.call(this::begin);
@@ -79,7 +79,7 @@ final class SnapshotRoutes {
         } finally {
             deleteQuietly(file);
         }
-        return report.isEmpty() ? Answer.empty(200) : Answer.text(200, report + "\n");
+        return report.isEmpty() ? ApiResponse.empty(200) : ApiResponse.text(200, report + "\n");
     }
 
     /** Converts an archive of Consul, and returns what was taken; empty for any other archive. */

@@ -6,28 +6,28 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import registry.agent.config.AgentConfig;
-import registry.agent.http.route.Need;
+import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.ReadOptions;
-import registry.agent.http.route.Request;
+import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
 import registry.api.ApiException;
 import registry.api.Txn;
+import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.Json;
-import registry.api.compat.GoBody;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.RequestLimits;
+import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
-import registry.rpc.Trait;
 
 /** {@code /v1/txn}: steps that are done all or none. Source: Consul 1.9.8. */
-record TxnRoutes(ReadHandler reads, AgentConfig config) {
+record TxnRoutes(ForwardingHandler reads, AgentConfig config) {
 
     void addTo(RouteTable.Builder table) {
-        table.with(Need.SERVERS, Trait.NAMESPACED, Trait.TXN_BODY)
+        table.with(RequiredPermission.SERVERS, RouteFlag.NAMESPACED, RouteFlag.TXN_BODY)
                 .add("PUT", "/v1/txn", this::apply);
     }
 
-    private Answer apply(Request request) throws InterruptedException {
+    private ApiResponse apply(ApiRequest request) throws InterruptedException {
         ReadOptions options = ReadOptions.of(request, config.queries(), false);
         Txn txn = new Txn(ops(request));
         config.http().limits().requests().checkTxn(txn);
@@ -48,9 +48,10 @@ record TxnRoutes(ReadHandler reads, AgentConfig config) {
         return reads.servers(request).read(wanted);
     }
 
-    private List<Txn.Op> ops(Request request) {
+    private List<Txn.Op> ops(ApiRequest request) {
         try {
-            return GoBody.readList(request.body(), Txn.Op.class, RequestLimits::checkTxnOps);
+            return RequestBodyDecoder.readList(
+                    request.body(), Txn.Op.class, RequestLimits::checkTxnOps);
         } catch (ApiException e) {
             throw new ApiException(
                     e.kind(),

@@ -13,7 +13,7 @@ import org.eclipse.jetty.io.SocketChannelEndPoint;
 import org.eclipse.jetty.util.thread.Invocable;
 import org.eclipse.jetty.util.thread.Scheduler;
 import org.jspecify.annotations.Nullable;
-import registry.common.limit.ClientNetwork;
+import registry.common.limit.ClientKey;
 import registry.common.limit.FairScheduler;
 
 /**
@@ -51,7 +51,7 @@ final class FairEndPoint extends SocketChannelEndPoint {
         this.virtualThreads = virtualThreads;
         client =
                 getRemoteSocketAddress() instanceof InetSocketAddress peer
-                        ? ClientNetwork.of(peer.getAddress())
+                        ? ClientKey.of(peer.getAddress())
                         : "";
     }
 

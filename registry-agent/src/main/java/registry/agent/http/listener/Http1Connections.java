@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * Connections of HTTP/1.1 that do as those of Go's server, on which clients of Consul rely: between
  * two requests they stay open for any time, and they take each {@code Host} that Jetty answers 400:
  * {@code :8500}, which all Go clients send for an address without a host, {@code [127.0.0.1]:8500},
- * and an empty one. {@link HeadParser} limits large heads.
+ * and an empty one. {@link RequestHeaderParser} limits large heads.
  */
 final class Http1Connections extends HttpConnectionFactory {
     /** Jetty is not to judge what is judged here. */
@@ -85,7 +85,7 @@ final class Http1Connections extends HttpConnectionFactory {
         @Override
         protected HttpParser newHttpParser(HttpCompliance compliance) {
             SocketAddress peer = getEndPoint().getRemoteSocketAddress();
-            return new HeadParser(
+            return new RequestHeaderParser(
                     Objects.requireNonNull(handler),
                     getHttpConfiguration().getRequestHeaderSize(),
                     compliance,
@@ -95,7 +95,7 @@ final class Http1Connections extends HttpConnectionFactory {
         @Override
         public void onClose(Throwable cause) {
             super.onClose(cause);
-            ((HeadParser) getParser()).release();
+            ((RequestHeaderParser) getParser()).release();
         }
 
         @Override

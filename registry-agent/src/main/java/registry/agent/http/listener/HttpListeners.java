@@ -116,9 +116,9 @@ public final class HttpListeners implements AutoCloseable {
             var tls = new SslConnectionFactory(own.factory(), alpn.getProtocol());
             // It would refuse a request whose Host is not a name of the certificate.
             tls.setEnsureSecureRequestCustomizer(false);
-            var handshakes = new TlsHandshakes(https.handshakeTimeout());
+            var handshakes = new TlsHandshakeMonitor(https.handshakeTimeout());
             tls.addBean(handshakes);
-            var first = new OnlyTls(tls);
+            var first = new PlainHttpRejector(tls);
             first.addBean(handshakes);
             secure.add(
                     open("https", address, config.ports().https(), first, tls, alpn, http2, http));

@@ -2,39 +2,39 @@ package registry.agent.http.local;
 
 import java.util.Set;
 import registry.agent.check.CheckDefinition;
-import registry.agent.config.DefinitionRules;
-import registry.agent.http.route.Need;
-import registry.agent.http.route.Request;
+import registry.agent.config.DefinitionValidator;
+import registry.agent.http.route.ApiRequest;
+import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
 import registry.agent.local.LocalState;
 import registry.agent.local.MaintenanceMode;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
+import registry.api.compat.RequestBodyDecoder;
+import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
 import registry.server.acl.policy.Authorizer;
 import registry.server.acl.policy.Resource;
-import registry.api.compat.GoBody;
-import registry.rpc.Answer;
-import registry.rpc.Trait;
 
 /** {@code /v1/agent/check} and its kin: the checks this agent owns. Source: Consul 1.9.8. */
 record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
     private static final Set<String> STATUSES =
             Set.of(HealthCheck.PASSING, HealthCheck.WARNING, HealthCheck.CRITICAL);
 
-    private static final Answer DONE = Answer.empty(200);
+    private static final ApiResponse DONE = ApiResponse.empty(200);
 
     void addTo(RouteTable.Builder table) {
-        RouteTable.Builder own = table.with(Need.HANDLER);
+        RouteTable.Builder own = table.with(RequiredPermission.HANDLER);
         own.add("PUT", "/v1/agent/check/run/", this::run);
-        RouteTable.Builder all = table.with(Need.HANDLER, Trait.NAMESPACED);
+        RouteTable.Builder all = table.with(RequiredPermission.HANDLER, RouteFlag.NAMESPACED);
         all.add("GET", "/v1/agent/checks", this::checks);
         all.add("PUT", "/v1/agent/check/register", this::register);
         all.add("PUT", "/v1/agent/check/deregister/", this::deregister);
         addReport(all, "/v1/agent/check/pass/", HealthCheck.PASSING);
         addReport(all, "/v1/agent/check/warn/", HealthCheck.WARNING);
         addReport(all, "/v1/agent/check/fail/", HealthCheck.CRITICAL);
-        all.add("PUT", "/v1/agent/check/update/", this::update, Trait.FREQUENT);
-        table.with(Need.write(Resource.NODE))
+        all.add("PUT", "/v1/agent/check/update/", this::update, RouteFlag.FREQUENT);
+        table.with(RequiredPermission.write(Resource.NODE))
                 .add("PUT", "/v1/agent/maintenance", this::maintenance);
     }
 
@@ -47,12 +47,12 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
                     local.updateTtl(request.rest(), status, request.query().first("note"));
                     return DONE;
                 },
-                Trait.FREQUENT);
+                RouteFlag.FREQUENT);
     }
 
-    private Answer checks(Request request) {
+    private ApiResponse checks(ApiRequest request) {
         Authorizer caller = request.rights();
-        return Answer.json(
+        return ApiResponse.json(
                 request,
                 AgentServiceRoutes.filtered(
                         request,
@@ -61,25 +61,26 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
                         HealthCheck.class));
     }
 
-    private Answer register(Request request) {
-        CheckDefinition check = GoBody.read(request.body(), AgentCheckRoutes::definition);
-        DefinitionRules.registeredCheckFault(check)
+    private ApiResponse register(ApiRequest request) {
+        CheckDefinition check =
+                RequestBodyDecoder.read(request.body(), AgentCheckRoutes::definition);
+        DefinitionValidator.registeredCheckFault(check)
                 .ifPresent(fault -> {
                     throw ApiException.badRequest(fault);
                 });
         permissions.writeCheckOf(request, check.serviceId());
         permissions.writeCheck(request, check.id().isEmpty() ? check.name() : check.id());
         local.addCheck(check.withAliasToken(request.sentToken()));
-        return Answer.empty(200);
+        return ApiResponse.empty(200);
     }
 
-    static CheckDefinition definition(GoBody body) {
+    static CheckDefinition definition(RequestBodyDecoder body) {
         // Of a check as /v1/agent/checks shows it. Clients older than Consul 1.7 send the output.
         body.ignore("Since", "Output");
         return body.record(CheckDefinition.class);
     }
 
-    private Answer deregister(Request request) {
+    private ApiResponse deregister(ApiRequest request) {
         if (request.rest().isEmpty()) {
             throw ApiException.refused("CheckID missing");
         }
@@ -87,10 +88,10 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
         if (!local.removeCheck(request.rest())) {
             throw unknown(request.rest());
         }
-        return Answer.empty(200);
+        return ApiResponse.empty(200);
     }
 
-    private Answer run(Request request) {
+    private ApiResponse run(ApiRequest request) {
         permissions.writeCheck(request, request.rest());
         if (!local.hasCheck(request.rest())) {
             throw unknown(request.rest());
@@ -105,14 +106,14 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
     /** The body of {@code PUT /v1/agent/check/update/ID}. */
     private record Result(String status, String output) {}
 
-    private Answer update(Request request) {
-        Result result = GoBody.read(request.body(), body -> body.record(Result.class));
+    private ApiResponse update(ApiRequest request) {
+        Result result = RequestBodyDecoder.read(request.body(), body -> body.record(Result.class));
         if (!STATUSES.contains(result.status())) {
             throw ApiException.badRequest("Invalid check status: '" + result.status() + "'");
         }
         permissions.writeCheck(request, request.rest());
         local.updateTtl(request.rest(), result.status(), result.output());
-        return Answer.empty(200);
+        return ApiResponse.empty(200);
     }
 
     private static ApiException unknown(String id) {
@@ -121,9 +122,9 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
                         .formatted(id));
     }
 
-    private Answer maintenance(Request request) {
+    private ApiResponse maintenance(ApiRequest request) {
         boolean enable = AgentRoutes.enable(request);
         new MaintenanceMode(local).ofNode(enable, request.query().first("reason"));
-        return Answer.empty(200);
+        return ApiResponse.empty(200);
     }
 }

@@ -2,12 +2,12 @@ package registry.agent.http.local;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import registry.agent.http.route.Need;
-import registry.agent.http.route.Request;
+import registry.agent.http.route.ApiRequest;
+import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
 import registry.agent.metrics.Metrics;
+import registry.rpc.ApiResponse;
 import registry.server.acl.policy.Resource;
-import registry.rpc.Answer;
 
 /**
  * {@code /v1/agent/metrics} and {@code /v1/agent/host}: the process and its machine. Source: Consul
@@ -17,21 +17,23 @@ record AgentMetricsRoutes(Metrics metrics) {
     private static final String PROMETHEUS = "text/plain; version=0.0.4; charset=utf-8";
 
     void addTo(RouteTable.Builder table) {
-        table.with(Need.read(Resource.AGENT)).add("GET", "/v1/agent/metrics", this::metrics);
-        table.with(Need.read(Resource.OPERATOR))
-                .add("GET", "/v1/agent/host", r -> Answer.json(r, HostFacts.collect()));
+        table.with(RequiredPermission.read(Resource.AGENT))
+                .add("GET", "/v1/agent/metrics", this::metrics);
+        table.with(RequiredPermission.read(Resource.OPERATOR))
+                .add("GET", "/v1/agent/host", r -> ApiResponse.json(r, HostInfo.collect()));
     }
 
-    private Answer metrics(Request request) {
+    private ApiResponse metrics(ApiRequest request) {
         String accept = request.header("Accept");
         if (request.query().first("format").equals("prometheus")
                 || accept != null && accept.startsWith("application/openmetrics-text")) {
             return metrics.isForPrometheus()
-                    ? Answer.json(metrics.prometheus().getBytes(UTF_8)).withContentType(PROMETHEUS)
-                    : Answer.text(
+                    ? ApiResponse.json(metrics.prometheus().getBytes(UTF_8))
+                            .withContentType(PROMETHEUS)
+                    : ApiResponse.text(
                             415,
                             "Prometheus is not enabled since its retention time is not positive");
         }
-        return Answer.json(request, metrics.finished());
+        return ApiResponse.json(request, metrics.finished());
     }
 }

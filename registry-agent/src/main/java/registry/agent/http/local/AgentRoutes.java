@@ -9,44 +9,45 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
 import registry.agent.gossip.Membership;
-import registry.agent.http.route.Need;
-import registry.agent.http.route.Request;
+import registry.agent.http.route.ApiRequest;
+import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
 import registry.api.ApiException;
 import registry.api.Member;
 import registry.api.compat.ConsulVersion;
 import registry.api.compat.GoBool;
-import registry.common.net.IpText;
+import registry.common.net.IpAddresses;
+import registry.rpc.ApiResponse;
 import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Right;
 import registry.server.filter.Filter;
-import registry.rpc.Answer;
 
 /** {@code /v1/agent}: the agent itself, its members, its life. Source: Consul 1.9.8. */
 record AgentRoutes(AgentConfig config, Membership membership, AgentControl control) {
     void addTo(RouteTable.Builder table) {
-        table.with(Need.NOTHING).add("GET", "/v1/agent/version", AgentRoutes::version);
-        table.with(Need.HANDLER).add("GET", "/v1/agent/members", this::members);
-        table.with(Need.read(Resource.AGENT))
-                .add("GET", "/v1/agent/self", request -> Answer.json(request, self()));
-        table.with(Need.write(Resource.OPERATOR))
+        table.with(RequiredPermission.NOTHING)
+                .add("GET", "/v1/agent/version", AgentRoutes::version);
+        table.with(RequiredPermission.HANDLER).add("GET", "/v1/agent/members", this::members);
+        table.with(RequiredPermission.read(Resource.AGENT))
+                .add("GET", "/v1/agent/self", request -> ApiResponse.json(request, self()));
+        table.with(RequiredPermission.write(Resource.OPERATOR))
                 .add("PUT", "/v1/agent/force-leave/", this::forceLeave);
-        RouteTable.Builder changes = table.with(Need.write(Resource.AGENT));
+        RouteTable.Builder changes = table.with(RequiredPermission.write(Resource.AGENT));
         changes.add("PUT", "/v1/agent/join/", this::join);
         changes.add(
                 "PUT",
                 "/v1/agent/leave",
                 request -> {
                     control.leave();
-                    return Answer.empty(200);
+                    return ApiResponse.empty(200);
                 });
         changes.add(
                 "PUT",
                 "/v1/agent/reload",
                 request -> {
                     control.reload();
-                    return Answer.empty(200);
+                    return ApiResponse.empty(200);
                 });
     }
 
@@ -121,19 +122,19 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
         if (address.startsWith("unix://")) {
             return address;
         }
-        return network + "://" + IpText.withPort(address, port);
+        return network + "://" + IpAddresses.withPort(address, port);
     }
 
-    private static Answer version(Request request) {
+    private static ApiResponse version(ApiRequest request) {
         var version = new TreeMap<String, Object>();
         version.put("SHA", "");
         version.put("BuildDate", "0001-01-01T00:00:00Z");
         version.put("HumanVersion", ConsulVersion.TEXT);
         version.put("FIPS", "");
-        return Answer.json(request, version);
+        return ApiResponse.json(request, version);
     }
 
-    private Answer members(Request request) {
+    private ApiResponse members(ApiRequest request) {
         boolean wan = !request.query().first("wan").isEmpty();
         String segment = request.query().first("segment");
         if (wan && !segment.isEmpty()) {
@@ -144,14 +145,15 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
                     "Network segments are not supported in this version of Consul");
         }
         if (wan && !config.node().server()) {
-            return Answer.json(request, null);
+            return ApiResponse.json(request, null);
         }
         Authorizer caller = request.rights();
         List<Member> members =
                 Stream.concat(
                                 membership.members().stream(),
                                 wan ? control.wanMembers().stream() : Stream.empty())
-                        .filter(member -> caller.allows(Right.read(Resource.NODE, member.name())))
+                        .filter(member ->
+                                caller.allows(Permission.read(Resource.NODE, member.name())))
                         .toList();
         Predicate<Member> filter = Filter.of(request.query().first("filter"), Member.class);
         List<Member> asked =
@@ -161,7 +163,7 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
                                 .map(this::wanMember)
                                 .toList()
                         : members;
-        return Answer.json(request, asked.stream().filter(filter).toList());
+        return ApiResponse.json(request, asked.stream().filter(filter).toList());
     }
 
     /** A server by the name and port that it has among datacenters. */
@@ -176,7 +178,7 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
                 server.status());
     }
 
-    private Answer join(Request request) {
+    private ApiResponse join(ApiRequest request) {
         String address = request.name("address to join");
         if (!request.query().first("wan").isEmpty()) {
             throw ApiException.refused(
@@ -185,16 +187,16 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
                             : "Must be a server to join WAN cluster");
         }
         membership.join(List.of(address));
-        return Answer.empty(200);
+        return ApiResponse.empty(200);
     }
 
-    private Answer forceLeave(Request request) {
+    private ApiResponse forceLeave(ApiRequest request) {
         membership.forceLeave(request.rest(), request.query().has("prune"));
-        return Answer.empty(200);
+        return ApiResponse.empty(200);
     }
 
     /** The answers to {@code enable} of the maintenance routes. */
-    static boolean enable(Request request) {
+    static boolean enable(ApiRequest request) {
         if (!request.query().has("enable")) {
             throw ApiException.badRequest("Missing value for enable");
         }

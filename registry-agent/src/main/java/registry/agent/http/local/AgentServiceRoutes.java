@@ -14,12 +14,12 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
 import registry.agent.config.AgentConfig;
-import registry.agent.config.DefinitionBody;
-import registry.agent.config.DefinitionRules;
+import registry.agent.config.DefinitionValidator;
 import registry.agent.config.ServiceDefinition;
-import registry.agent.http.route.Need;
+import registry.agent.config.ServiceDefinitionParser;
+import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.ReadOptions;
-import registry.agent.http.route.Request;
+import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
 import registry.agent.local.LocalState;
 import registry.agent.local.MaintenanceMode;
@@ -28,15 +28,15 @@ import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.HealthCheckDefinition;
 import registry.api.NodeService;
-import registry.api.compat.GoShape;
+import registry.api.compat.RequestBodyDecoder;
+import registry.api.compat.WatchJsonDefaults;
 import registry.api.json.Json;
+import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
 import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Right;
-import registry.api.compat.GoBody;
 import registry.server.filter.Filter;
-import registry.rpc.Answer;
-import registry.rpc.Trait;
 
 /** {@code /v1/agent/service} and its kin: the services this agent owns. Source: Consul 1.9.8. */
 record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions permissions) {
@@ -52,9 +52,9 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
             String aggregatedStatus, @Nullable AgentService service, @Nullable JsonNode checks) {}
 
     void addTo(RouteTable.Builder table) {
-        RouteTable.Builder all = table.with(Need.HANDLER, Trait.NAMESPACED);
+        RouteTable.Builder all = table.with(RequiredPermission.HANDLER, RouteFlag.NAMESPACED);
         all.add("GET", "/v1/agent/services", this::services);
-        all.add("GET", "/v1/agent/service/", this::service, Trait.WAITS);
+        all.add("GET", "/v1/agent/service/", this::service, RouteFlag.WAITS);
         all.add("PUT", "/v1/agent/service/register", this::register);
         all.add("PUT", "/v1/agent/service/deregister/", this::deregister);
         all.add("PUT", "/v1/agent/service/maintenance/", this::maintenance);
@@ -62,20 +62,21 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
         all.add("GET", "/v1/agent/health/service/name/", this::healthByName);
     }
 
-    private Answer services(Request request) {
+    private ApiResponse services(ApiRequest request) {
         Authorizer caller = request.rights();
-        return Answer.json(
+        return ApiResponse.json(
                 request,
                 filtered(
                         request,
                         local.services(),
-                        service -> caller.allows(Right.read(Resource.SERVICE, service.service())),
+                        service ->
+                                caller.allows(Permission.read(Resource.SERVICE, service.service())),
                         AgentService.class));
     }
 
     /** Those of {@code all} that the caller may see and the request's filter takes. */
     static <T> SortedMap<String, T> filtered(
-            Request request, Map<String, T> all, Predicate<T> visible, Class<T> type) {
+            ApiRequest request, Map<String, T> all, Predicate<T> visible, Class<T> type) {
         Predicate<T> filter = Filter.of(request.query().first("filter"), type);
         SortedMap<String, T> taken = new TreeMap<>();
         all.forEach((id, one) -> {
@@ -87,12 +88,12 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
     }
 
     /** One service; with its {@code hash} the answer waits until the definition is another. */
-    private Answer service(Request request) {
+    private ApiResponse service(ApiRequest request) {
         String id = request.rest();
         String known = request.query().first("hash");
         Duration wish = ReadOptions.waitOf(request.query().first("wait"));
         if (!known.isEmpty()) {
-            LocalChanges.await(
+            LocalStateWatcher.await(
                     local::watchServices,
                     () -> !known.equals(hashOf(id)),
                     ReadOptions.hold(wish, USUAL_HOLD, config.queries().maxTime()));
@@ -100,47 +101,48 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
         return describe(request, id);
     }
 
-    private Answer describe(Request request, String id) {
+    private ApiResponse describe(ApiRequest request, String id) {
         Optional<AgentService> found = local.service(id);
         if (found.isEmpty()) {
-            return Answer.text(404, "unknown service ID: " + id);
+            return ApiResponse.text(404, "unknown service ID: " + id);
         }
         permissions.readService(request, found.get().service(), id);
-        return Answer.json(request, found.get()).with("X-Consul-Contenthash", hashOf(id));
+        return ApiResponse.json(request, found.get()).with("X-Consul-Contenthash", hashOf(id));
     }
 
     private String hashOf(String id) {
         return local.service(id).map(AgentService::contentHash).orElse("");
     }
 
-    private Answer register(Request request) {
-        ServiceDefinition given = GoBody.read(request.body(), AgentServiceRoutes::definition);
+    private ApiResponse register(ApiRequest request) {
+        ServiceDefinition given =
+                RequestBodyDecoder.read(request.body(), AgentServiceRoutes::definition);
         // It is registered in the catalogue with the same rights, also after a restart.
         String token = given.token().isEmpty() ? request.sentToken() : given.token();
         List<CheckDefinition> checks =
                 given.checks().stream().map(check -> check.withAliasToken(token)).toList();
         ServiceDefinition service = given.with(token, checks, given.weights());
-        DefinitionRules.serviceFault(service)
+        DefinitionValidator.serviceFault(service)
                 .ifPresent(fault -> {
                     throw ApiException.badRequest(fault);
                 });
-        DefinitionRules.taggedAddressFault(service.taggedAddresses())
+        DefinitionValidator.taggedAddressFault(service.taggedAddresses())
                 .ifPresent(fault -> {
                     throw ApiException.refused(fault);
                 });
-        request.rights().require(Right.write(Resource.SERVICE, service.name()));
+        request.rights().require(Permission.write(Resource.SERVICE, service.name()));
         for (String destination : NodeService.proxyDestinations(service.kind(), service.proxy())) {
-            request.rights().require(Right.write(Resource.SERVICE, destination));
+            request.rights().require(Permission.write(Resource.SERVICE, destination));
         }
         permissions.writeService(request, service.id().isEmpty() ? service.name() : service.id());
         boolean replace = request.query().has("replace-existing-checks");
         String word = request.query().first("replace-existing-checks");
         local.addService(service, replace && (word.isEmpty() || word.equals("true")));
-        return Answer.empty(200);
+        return ApiResponse.empty(200);
     }
 
-    static ServiceDefinition definition(GoBody body) {
-        ServiceDefinition service = DefinitionBody.service(body);
+    static ServiceDefinition definition(RequestBodyDecoder body) {
+        ServiceDefinition service = ServiceDefinitionParser.service(body);
         JsonNode connect = service.connect();
         if (connect != null
                 && (connect.hasNonNull("SidecarService")
@@ -152,7 +154,7 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
         return service;
     }
 
-    private Answer deregister(Request request) {
+    private ApiResponse deregister(ApiRequest request) {
         if (request.rest().isEmpty()) {
             throw ApiException.refused("ServiceID missing");
         }
@@ -162,19 +164,19 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
                     "Unknown service ID \"%s\". Ensure that the service ID is passed, not the service name."
                             .formatted(request.rest()));
         }
-        return Answer.empty(200);
+        return ApiResponse.empty(200);
     }
 
-    private Answer maintenance(Request request) {
+    private ApiResponse maintenance(ApiRequest request) {
         request.name("service ID");
         boolean enable = AgentRoutes.enable(request);
         permissions.writeService(request, request.rest());
         new MaintenanceMode(local)
                 .ofService(request.rest(), enable, request.query().first("reason"));
-        return Answer.empty(200);
+        return ApiResponse.empty(200);
     }
 
-    private Answer healthById(Request request) {
+    private ApiResponse healthById(ApiRequest request) {
         String id = request.rest();
         if (id.isEmpty()) {
             throw ApiException.refused("Bad request: Missing serviceID");
@@ -187,10 +189,10 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
         }
         String reason = "ServiceId " + id + " not found";
         Object body = wantsText(request) ? reason : new ServiceHealth("critical", null, null);
-        return Answer.json(request, body).withStatus(404).with("X-Consul-Reason", reason);
+        return ApiResponse.json(request, body).withStatus(404).with("X-Consul-Reason", reason);
     }
 
-    private Answer healthByName(Request request) {
+    private ApiResponse healthByName(ApiRequest request) {
         String name = request.rest();
         if (name.isEmpty()) {
             throw ApiException.refused("Bad request: Missing service Name");
@@ -209,29 +211,29 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
             return answer(request, worst, found);
         }
         String reason = "ServiceName " + name + " Not Found";
-        Answer answer = wantsText(request) ? text(reason) : Answer.json(request, found);
+        ApiResponse answer = wantsText(request) ? text(reason) : ApiResponse.json(request, found);
         return answer.withStatus(404).with("X-Consul-Reason", reason);
     }
 
-    private static Answer answer(Request request, String status, Object body) {
+    private static ApiResponse answer(ApiRequest request, String status, Object body) {
         int code =
                 switch (status) {
                     case HealthCheck.PASSING -> 200;
                     case HealthCheck.WARNING -> 429;
                     default -> 503;
                 };
-        Answer answer = wantsText(request) ? text(status) : Answer.json(request, body);
+        ApiResponse answer = wantsText(request) ? text(status) : ApiResponse.json(request, body);
         return answer.withStatus(code).with("X-Consul-Reason", status);
     }
 
-    private static boolean wantsText(Request request) {
+    private static boolean wantsText(ApiRequest request) {
         String accept = request.header("Accept");
         return request.query().first("format").equals("text")
                 || accept != null && accept.startsWith("text/plain");
     }
 
-    private static Answer text(String word) {
-        return Answer.json(word.getBytes(StandardCharsets.UTF_8))
+    private static ApiResponse text(String word) {
+        return ApiResponse.json(word.getBytes(StandardCharsets.UTF_8))
                 .withContentType("text/plain")
                 .with("X-Content-Type-Options", "nosniff");
     }
@@ -260,7 +262,7 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
                                     check.modifyIndex = 0;
                                 }))
                         .toList();
-        JsonNode shown = GoShape.checks(Json.mapper().valueToTree(plain));
+        JsonNode shown = WatchJsonDefaults.checks(Json.mapper().valueToTree(plain));
         for (JsonNode check : shown) {
             if (check.path("ServiceTags").isEmpty()) {
                 ((ObjectNode) check).putNull("ServiceTags");

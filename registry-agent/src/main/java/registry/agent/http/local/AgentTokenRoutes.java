@@ -5,41 +5,42 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
-import registry.agent.http.route.Need;
-import registry.agent.http.route.Request;
+import registry.agent.http.route.ApiRequest;
+import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
+import registry.agent.token.AgentTokenType;
 import registry.agent.token.AgentTokens;
-import registry.agent.token.TokenUse;
 import registry.api.ApiException;
+import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.Json;
 import registry.common.os.DurableFiles;
-import registry.server.acl.policy.Refusals;
-import registry.server.acl.policy.Refusals.Refusal;
-import registry.server.acl.policy.Resource;
-import registry.api.compat.GoBody;
-import registry.rpc.Answer;
+import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.acl.policy.AclDenials;
+import registry.server.acl.policy.AclDenials.Refusal;
+import registry.server.acl.policy.Resource;
 
 /** This agent's own tokens, and what it has refused to others. Source: Consul 1.9.8 */
 record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
     void addTo(RouteTable.Builder table) {
-        table.with(Need.write(Resource.AGENT)).add("PUT", "/v1/agent/token/", this::set);
-        table.with(Need.SERVERS).add("GET", "/v1/acl/denials", this::denials);
+        table.with(RequiredPermission.write(Resource.AGENT))
+                .add("PUT", "/v1/agent/token/", this::set);
+        table.with(RequiredPermission.SERVERS).add("GET", "/v1/acl/denials", this::denials);
     }
 
     private byte[] ask(String method) throws InterruptedException {
         return serverClient.read(ServerRequest.now(method, "", Map.of())).body();
     }
 
-    private Answer set(Request request) throws InterruptedException {
+    private ApiResponse set(ApiRequest request) throws InterruptedException {
         // While access control is off this is refused.
         ask(ServerRequest.ACL_GRANT);
-        TokenUse use = TokenUse.of(request.rest()).orElse(null);
+        AgentTokenType use = AgentTokenType.of(request.rest()).orElse(null);
         if (use == null) {
-            return Answer.text(404, "Token \"%s\" is unknown".formatted(request.rest()));
+            return ApiResponse.text(404, "Token \"%s\" is unknown".formatted(request.rest()));
         }
-        String secret = GoBody.read(request.body(), body -> body.text("Token"));
+        String secret = RequestBodyDecoder.read(request.body(), body -> body.text("Token"));
         try {
             tokens.set(use, secret);
         } catch (IOException e) {
@@ -48,16 +49,16 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
                     "the token was not kept: " + DurableFiles.explain(e),
                     e);
         }
-        return Answer.empty(200);
+        return ApiResponse.empty(200);
     }
 
     /** What the servers' leader has refused or would have, and this agent itself. */
-    private Answer denials(Request request) throws InterruptedException {
+    private ApiResponse denials(ApiRequest request) throws InterruptedException {
         var all = new LinkedHashMap<List<String>, Refusal>();
         Stream.concat(
                         Stream.of(Json.read(ask(ServerRequest.ACL_REFUSALS), Refusal[].class)),
-                        Refusals.all().stream())
+                        AclDenials.all().stream())
                 .forEach(each -> all.putIfAbsent(List.of(each.accessorId(), each.rule()), each));
-        return Answer.json(request, all.values());
+        return ApiResponse.json(request, all.values());
     }
 }

@@ -10,20 +10,20 @@ import java.util.stream.Stream;
 import registry.agent.config.AgentConfig;
 import registry.agent.gossip.Membership;
 import registry.agent.gossip.UserEvent;
-import registry.agent.http.route.Need;
+import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.QueryString;
 import registry.agent.http.route.ReadOptions;
-import registry.agent.http.route.Request;
+import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
 import registry.agent.local.LocalState;
 import registry.api.AgentService;
 import registry.api.ApiException;
+import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
 import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Right;
 import registry.server.filter.BoundedRegex;
-import registry.rpc.Answer;
-import registry.rpc.Trait;
 
 /** {@code /v1/event}: user events, sent to all nodes. Source: Consul 1.9.8. */
 record EventRoutes(AgentConfig config, Membership membership, LocalState local) {
@@ -67,16 +67,18 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
         membership
                 .events()
                 .keepOnly(event -> isMeant(event, config.node().name(), local.services().values()));
-        table.with(Need.HANDLER, Trait.DATACENTER).add("PUT", "/v1/event/fire/", this::fire);
-        table.with(Need.HANDLER).add("GET", "/v1/event/list", this::list, Trait.WAITS);
+        table.with(RequiredPermission.HANDLER, RouteFlag.DATACENTER)
+                .add("PUT", "/v1/event/fire/", this::fire);
+        table.with(RequiredPermission.HANDLER)
+                .add("GET", "/v1/event/list", this::list, RouteFlag.WAITS);
     }
 
-    private Answer fire(Request request) {
+    private ApiResponse fire(ApiRequest request) {
         String name = request.rest();
         if (name.isEmpty()) {
             throw ApiException.badRequest("Missing name");
         }
-        request.rights().require(Right.write(Resource.EVENT, name));
+        request.rights().require(Permission.write(Resource.EVENT, name));
         QueryString query = request.query();
         byte[] payload = request.body().length == 0 ? null : request.body();
         var event =
@@ -94,7 +96,7 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
         }
         requireSize(event);
         membership.fire(event);
-        return Answer.json(request, event);
+        return ApiResponse.json(request, event);
     }
 
     private static void requireSize(UserEvent event) {
@@ -122,12 +124,12 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
     }
 
     /** Held while the last event is the one that {@code index} names. */
-    private Answer list(Request request) {
+    private ApiResponse list(ApiRequest request) {
         ReadOptions options = ReadOptions.of(request, config.queries(), false);
         String known = request.query().first("index");
         if (!known.isEmpty() && !known.equals("0")) {
             Duration wish = ReadOptions.waitOf(request.query().first("wait"));
-            LocalChanges.await(
+            LocalStateWatcher.await(
                     membership.events()::watch,
                     () -> !known.equals(index(matching(request))),
                     options.maxWait().isZero()
@@ -135,15 +137,15 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
                             : options.maxWait());
         }
         List<UserEvent> events = matching(request);
-        return Answer.json(request, events).with("X-Consul-Index", index(events));
+        return ApiResponse.json(request, events).with("X-Consul-Index", index(events));
     }
 
     /** The events that the caller may see, of the name that is asked for. */
-    private List<UserEvent> matching(Request request) {
+    private List<UserEvent> matching(ApiRequest request) {
         Authorizer caller = request.rights();
         String name = request.query().first("name");
         return membership.events().all().stream()
-                .filter(event -> caller.allows(Right.read(Resource.EVENT, event.name())))
+                .filter(event -> caller.allows(Permission.read(Resource.EVENT, event.name())))
                 .filter(event -> name.isEmpty() || event.name().equals(name))
                 .toList();
     }

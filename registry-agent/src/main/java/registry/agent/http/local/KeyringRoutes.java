@@ -8,15 +8,15 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.KeyringOp;
 import registry.agent.gossip.KeyringReport;
 import registry.agent.gossip.Membership;
-import registry.agent.http.route.Need;
-import registry.agent.http.route.Request;
+import registry.agent.http.route.ApiRequest;
+import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
 import registry.api.ApiException;
 import registry.api.Member;
 import registry.api.compat.GoBool;
+import registry.api.compat.RequestBodyDecoder;
+import registry.rpc.ApiResponse;
 import registry.server.acl.policy.Resource;
-import registry.api.compat.GoBody;
-import registry.rpc.Answer;
 
 /**
  * {@code /v1/operator/keyring}: the keys that gossip is encrypted with. The members of the WAN pool
@@ -35,18 +35,18 @@ record KeyringRoutes(Membership membership, String datacenter) {
             int numNodes) {}
 
     void addTo(RouteTable.Builder table) {
-        table.with(Need.read(Resource.KEYRING)).add("GET", PATH, this::list);
-        RouteTable.Builder writes = table.with(Need.write(Resource.KEYRING));
+        table.with(RequiredPermission.read(Resource.KEYRING)).add("GET", PATH, this::list);
+        RouteTable.Builder writes = table.with(RequiredPermission.write(Resource.KEYRING));
         writes.add("POST", PATH, request -> change(request, KeyringOp.INSTALL));
         writes.add("PUT", PATH, request -> change(request, KeyringOp.USE));
         writes.add("DELETE", PATH, request -> change(request, KeyringOp.REMOVE));
     }
 
-    private Answer list(Request request) {
+    private ApiResponse list(ApiRequest request) {
         checkRelayFactor(request);
         KeyringReport report = run(KeyringOp.LIST, "", isLocalOnly(request));
         int servers = Math.min(servers(), report.nodes());
-        return Answer.json(
+        return ApiResponse.json(
                 request, List.of(pool(true, servers, report), pool(false, report.nodes(), report)));
     }
 
@@ -60,14 +60,14 @@ record KeyringRoutes(Membership membership, String datacenter) {
                 nodes);
     }
 
-    private Answer change(Request request, KeyringOp op) {
+    private ApiResponse change(ApiRequest request, KeyringOp op) {
         checkRelayFactor(request);
-        String key = GoBody.read(request.body(), body -> body.text("Key"));
+        String key = RequestBodyDecoder.read(request.body(), body -> body.text("Key"));
         run(op, key, false);
-        return Answer.empty(200);
+        return ApiResponse.empty(200);
     }
 
-    private static void checkRelayFactor(Request request) {
+    private static void checkRelayFactor(ApiRequest request) {
         String factor = request.query().first("relay-factor");
         if (!factor.matches("[0-5]?")) {
             throw ApiException.badRequest(
@@ -75,7 +75,7 @@ record KeyringRoutes(Membership membership, String datacenter) {
         }
     }
 
-    private static boolean isLocalOnly(Request request) {
+    private static boolean isLocalOnly(ApiRequest request) {
         String text = request.query().first("local-only");
         if (text.isEmpty()) {
             return false;

@@ -3,14 +3,14 @@ package registry.agent.http.local;
 import java.io.Closeable;
 import java.util.List;
 import java.util.Locale;
-import registry.agent.http.route.LiveContent;
-import registry.agent.http.route.Need;
-import registry.agent.http.route.Request;
+import registry.agent.http.route.ApiRequest;
+import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
+import registry.agent.http.route.UnboundedBody;
 import registry.api.ApiException;
+import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
 import registry.server.acl.policy.Resource;
-import registry.rpc.Answer;
-import registry.rpc.Trait;
 
 /**
  * {@code /v1/agent/monitor}: the agent's log as it is written. Source: Consul 1.9.8.
@@ -18,23 +18,23 @@ import registry.rpc.Trait;
  * @param node the name of this agent's node
  */
 record MonitorRoutes(AgentControl control, String node) {
-    private static final Need NEED = Need.read(Resource.AGENT);
+    private static final RequiredPermission NEED = RequiredPermission.read(Resource.AGENT);
     private static final List<String> LEVELS =
             List.of("TRACE", "DEBUG", "INFO", "WARN", "ERR", "ERROR");
 
     void addTo(RouteTable.Builder table) {
-        table.with(NEED).add("GET", "/v1/agent/monitor", this::monitor, Trait.WAITS);
+        table.with(NEED).add("GET", "/v1/agent/monitor", this::monitor, RouteFlag.WAITS);
     }
 
-    private Answer monitor(Request request) {
+    private ApiResponse monitor(ApiRequest request) {
         String level = request.query().first("loglevel");
         if (!level.isEmpty() && !LEVELS.contains(level.toUpperCase(Locale.ROOT))) {
             throw ApiException.badRequest("Bad request: Unknown log level: " + level);
         }
         boolean json = request.query().has("logjson");
-        LiveContent log =
+        UnboundedBody log =
                 out -> {
-                    var lines = new LogLines(json);
+                    var lines = new LogStreamBuffer(json);
                     try (Closeable _ =
                             control.tapLog(level.isEmpty() ? "info" : level, json, lines::add)) {
                         // Before any line: the client is to know that it is heard.
@@ -50,11 +50,11 @@ record MonitorRoutes(AgentControl control, String node) {
                         // The end of the answer.
                     }
                 };
-        return Answer.empty(200).withContentType(Answer.TEXT).withContent(log);
+        return ApiResponse.empty(200).withContentType(ApiResponse.TEXT).withContent(log);
     }
 
     /** The token may have lost its right meanwhile. */
-    private boolean mayRead(Request request) {
+    private boolean mayRead(ApiRequest request) {
         try {
             NEED.check(request, node);
             return true;

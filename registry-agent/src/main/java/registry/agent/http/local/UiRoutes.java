@@ -9,14 +9,14 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
-import registry.agent.http.route.Need;
-import registry.agent.http.route.Request;
+import registry.agent.http.route.ApiRequest;
+import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
-import registry.common.net.PercentEncoding;
 import registry.api.json.Json;
-import registry.common.util.Sha256;
+import registry.common.net.PercentEncoding;
 import registry.common.os.TextFiles;
-import registry.rpc.Answer;
+import registry.common.util.Sha256;
+import registry.rpc.ApiResponse;
 
 /**
  * The web page. It is one document that contains its style and its modules, so that a browser asks
@@ -61,10 +61,10 @@ final class UiRoutes {
 
     void addTo(RouteTable.Builder table) {
         if (config.ui().enabled()) {
-            RouteTable.Builder page = table.with(Need.NOTHING);
+            RouteTable.Builder page = table.with(RequiredPermission.NOTHING);
             for (String method : List.of("GET", "HEAD")) {
                 page.add(method, "/ui/", this::answer);
-                page.add(method, "/", request -> Answer.empty(301).with("Location", "ui/"));
+                page.add(method, "/", request -> ApiResponse.empty(301).with("Location", "ui/"));
             }
         }
     }
@@ -112,19 +112,19 @@ final class UiRoutes {
     }
 
     /** The document, or the path in it that an address of Consul's page means. */
-    Answer answer(Request request) {
+    ApiResponse answer(ApiRequest request) {
         String rest = request.rest();
         if (!rest.isEmpty()) {
             // DATACENTER/services/web, as bookmarks and runbooks have it.
             String up = "../".repeat((int) rest.chars().filter(c -> c == '/').count());
             String place = PercentEncoding.path(rest.substring(rest.indexOf('/') + 1));
-            return Answer.empty(302).with("Location", "./" + up + "#/" + place);
+            return ApiResponse.empty(302).with("Location", "./" + up + "#/" + place);
         }
         Content made = content();
-        Answer answer =
+        ApiResponse answer =
                 made.tag().equals(request.header("If-None-Match"))
-                        ? Answer.empty(304)
-                        : Answer.json(made.html()).withContentType("text/html; charset=utf-8");
+                        ? ApiResponse.empty(304)
+                        : ApiResponse.json(made.html()).withContentType("text/html; charset=utf-8");
         return answer.with("ETag", made.tag())
                 .with("Cache-Control", "no-cache")
                 .with("Content-Security-Policy", made.policy())

@@ -3,13 +3,13 @@ package registry.agent.http.local;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
-import registry.agent.http.route.Need;
-import registry.agent.http.route.Request;
+import registry.agent.http.route.ApiRequest;
+import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
 import registry.api.ApiException;
+import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
 import registry.server.acl.policy.Resource;
-import registry.rpc.Answer;
-import registry.rpc.Trait;
 
 /**
  * What clients of Consul ask for and a registry does not have: a service mesh, network coordinates,
@@ -19,43 +19,45 @@ record UnsupportedRoutes(boolean debug) {
     private static final String ACL_DISABLED = "ACL support disabled";
 
     /** As of a Consul with {@code disable_coordinates}. */
-    private static final Answer NO_COORDINATES = Answer.text(401, "Coordinate support disabled");
+    private static final ApiResponse NO_COORDINATES =
+            ApiResponse.text(401, "Coordinate support disabled");
 
     void addTo(RouteTable.Builder table) {
-        RouteTable.Builder open = table.with(Need.NOTHING);
+        RouteTable.Builder open = table.with(RequiredPermission.NOTHING);
         for (String method : List.of("GET", "PUT", "POST", "DELETE")) {
             open.add(method, "/v1/connect/", request -> noMesh());
             open.add(method, "/v1/agent/connect/", UnsupportedRoutes::agentMesh);
         }
-        open.add("GET", "/v1/peerings", request -> Answer.json(request, List.of()));
+        open.add("GET", "/v1/peerings", request -> ApiResponse.json(request, List.of()));
         open.add("GET", "/v1/config/", UnsupportedRoutes::configEntries);
         open.add("GET", "/v1/coordinate/", request -> NO_COORDINATES);
         open.add("PUT", "/v1/coordinate/", request -> NO_COORDINATES);
-        table.with(Need.NOTHING, Trait.NAMESPACED, Trait.DATACENTER)
+        table.with(RequiredPermission.NOTHING, RouteFlag.NAMESPACED, RouteFlag.DATACENTER)
                 .add(
                         "GET",
                         "/v1/catalog/gateway-services/",
-                        request -> Answer.json(request, null).with("X-Consul-Index", "1"));
-        table.with(Need.read(Resource.OPERATOR)).add("GET", "/debug/pprof/", request -> profile());
+                        request -> ApiResponse.json(request, null).with("X-Consul-Index", "1"));
+        table.with(RequiredPermission.read(Resource.OPERATOR))
+                .add("GET", "/debug/pprof/", request -> profile());
     }
 
-    private static Answer noMesh() {
-        return Answer.text(500, "Connect must be enabled in order to use this endpoint");
+    private static ApiResponse noMesh() {
+        return ApiResponse.text(500, "Connect must be enabled in order to use this endpoint");
     }
 
-    private static Answer agentMesh(Request request) {
+    private static ApiResponse agentMesh(ApiRequest request) {
         if (request.rest().equals("authorize")) {
             throw ApiException.badRequest("Bad request: Target service must be specified");
         }
         return noMesh();
     }
 
-    private static Answer configEntries(Request request) {
+    private static ApiResponse configEntries(ApiRequest request) {
         int slash = request.rest().indexOf('/');
         if (slash < 0) {
-            return Answer.json(request, List.of()).with("X-Consul-Index", "1");
+            return ApiResponse.json(request, List.of()).with("X-Consul-Index", "1");
         }
-        return Answer.text(
+        return ApiResponse.text(
                 404,
                 "Config entry not found for \"%s\" / \"%s\""
                         .formatted(
@@ -64,8 +66,8 @@ record UnsupportedRoutes(boolean debug) {
     }
 
     /** The stacks of all threads, whichever profile was requested: a JVM has no Go profiles. */
-    private Answer profile() {
-        return debug ? Answer.text(200, stacks()) : Answer.text(401, ACL_DISABLED);
+    private ApiResponse profile() {
+        return debug ? ApiResponse.text(200, stacks()) : ApiResponse.text(401, ACL_DISABLED);
     }
 
     private static String stacks() {

@@ -48,8 +48,8 @@ public final class QueryString {
                 }
                 int equals = raw.indexOf('=', at, end);
                 boolean flag = equals < 0;
-                String name = UrlText.decodeQuery(raw.substring(at, flag ? end : equals));
-                String value = flag ? "" : UrlText.decodeQuery(raw.substring(equals + 1, end));
+                String name = UrlCodec.decodeQuery(raw.substring(at, flag ? end : equals));
+                String value = flag ? "" : UrlCodec.decodeQuery(raw.substring(equals + 1, end));
                 if (name == null || value == null) {
                     return null;
                 }

@@ -37,7 +37,7 @@ public record ReadOptions(
      *     when nothing else is asked
      * @throws ApiException with Consul's text when parameters are wrong or contradict each other
      */
-    public static ReadOptions of(Request request, Queries config, boolean discovery) {
+    public static ReadOptions of(ApiRequest request, Queries config, boolean discovery) {
         QueryString query = request.query();
         boolean stale = query.has("stale");
         boolean consistent = query.has("consistent");

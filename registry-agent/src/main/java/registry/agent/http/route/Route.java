@@ -1,7 +1,7 @@
 package registry.agent.http.route;
 
 import java.util.Set;
-import registry.rpc.Trait;
+import registry.rpc.RouteFlag;
 
 /**
  * One line of the table of routes.
@@ -10,13 +10,18 @@ import registry.rpc.Trait;
  *     and otherwise only itself
  * @param need what the request's token has to allow
  */
-public record Route(String method, String path, Need need, Set<Trait> traits, Handler handler) {
+public record Route(
+        String method,
+        String path,
+        RequiredPermission need,
+        Set<RouteFlag> traits,
+        RouteHandler handler) {
     /** Whether Javalin serves it, as it does unless a trait says why not. */
     public boolean isOrdinary() {
-        return !is(Trait.READ) && !is(Trait.WAITS) && !is(Trait.FREQUENT);
+        return !is(RouteFlag.READ) && !is(RouteFlag.WAITS) && !is(RouteFlag.FREQUENT);
     }
 
-    public boolean is(Trait trait) {
+    public boolean is(RouteFlag trait) {
         return traits.contains(trait);
     }
 }

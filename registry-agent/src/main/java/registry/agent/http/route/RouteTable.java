@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
-import registry.rpc.Trait;
+import registry.rpc.RouteFlag;
 
 /**
  * All routes, found by path as Go's ServeMux does: the exact one first, then the longest that the
@@ -61,7 +61,7 @@ public final class RouteTable {
     }
 
     public static Builder builder() {
-        return new Builder(new ArrayList<>(), Need.NOTHING, Set.of());
+        return new Builder(new ArrayList<>(), RequiredPermission.NOTHING, Set.of());
     }
 
     /** The resource of a clean path; null when there is none. */
@@ -111,22 +111,22 @@ public final class RouteTable {
     /** Collects routes. Those that are added to one builder have its need and its traits. */
     public static final class Builder {
         private final List<Route> routes;
-        private final Need need;
-        private final Set<Trait> traits;
+        private final RequiredPermission need;
+        private final Set<RouteFlag> traits;
 
-        private Builder(List<Route> routes, Need need, Set<Trait> traits) {
+        private Builder(List<Route> routes, RequiredPermission need, Set<RouteFlag> traits) {
             this.routes = routes;
             this.need = need;
             this.traits = traits;
         }
 
         /** Adds to the same table routes with another need and traits of their own. */
-        public Builder with(Need other, Trait... others) {
+        public Builder with(RequiredPermission other, RouteFlag... others) {
             return new Builder(routes, other, Set.of(others));
         }
 
-        public void add(String method, String path, Handler handler, Trait... more) {
-            var all = EnumSet.noneOf(Trait.class);
+        public void add(String method, String path, RouteHandler handler, RouteFlag... more) {
+            var all = EnumSet.noneOf(RouteFlag.class);
             all.addAll(traits);
             all.addAll(List.of(more));
             routes.add(new Route(method, path, need, all, handler));

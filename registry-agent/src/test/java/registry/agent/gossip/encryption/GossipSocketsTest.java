@@ -29,8 +29,8 @@ import org.junit.jupiter.api.Test;
 import registry.common.net.IpNetwork;
 import registry.rpc.encryption.GossipKey;
 import registry.rpc.encryption.Handshake;
+import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
-import registry.rpc.encryption.RefusedException;
 
 class GossipSocketsTest {
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
@@ -214,7 +214,7 @@ class GossipSocketsTest {
         new GossipSockets(ring(ONE)).probe(sealed.at(), 2_000);
         new GossipSockets(Keyring.off()).probe(plain.at(), 2_000);
         assertThatThrownBy(() -> new GossipSockets(ring(TWO)).probe(sealed.at(), 2_000))
-                .isInstanceOf(RefusedException.class)
+                .isInstanceOf(HandshakeRejectedException.class)
                 .hasMessageStartingWith("No installed keys could decrypt the message");
         assertThatThrownBy(() -> new GossipSockets(Keyring.off()).probe(sealed.at(), 2_000))
                 .hasMessage("the agent there encrypts, and this node has no key (encrypt)");

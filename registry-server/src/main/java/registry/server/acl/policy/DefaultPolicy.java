@@ -8,7 +8,7 @@ import java.util.Optional;
 public enum DefaultPolicy {
     ALLOW,
     DENY,
-    /** Everything is allowed, and {@link Refusals} notes what DENY would refuse. */
+    /** Everything is allowed, and {@link AclDenials} notes what DENY would refuse. */
     WARN;
 
     public static Optional<DefaultPolicy> of(String word) {

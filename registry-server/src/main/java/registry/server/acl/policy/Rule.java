@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
 import registry.api.ApiException;
-import registry.common.hcl.Hcl;
 import registry.api.json.Json;
+import registry.common.hcl.HclParser;
 
 /**
  * One rule of a policy.
@@ -18,7 +18,7 @@ import registry.api.json.Json;
  * @param prefix whether it is about all names that begin with {@code name}
  * @param name empty, with {@code prefix}, for a resource without names
  */
-public record Rule(Resource resource, boolean prefix, String name, Access access) {
+public record Rule(Resource resource, boolean prefix, String name, AccessLevel access) {
     private static final String PREFIX = "_prefix";
 
     /** Resources of Consul that do not exist here: their rules are kept as text only. */
@@ -49,8 +49,8 @@ public record Rule(Resource resource, boolean prefix, String name, Access access
         try {
             return text.stripLeading().startsWith("{")
                     ? Json.tree(text.getBytes(StandardCharsets.UTF_8))
-                    : Hcl.parse(text);
-        } catch (Hcl.SyntaxException e) {
+                    : HclParser.parse(text);
+        } catch (HclParser.SyntaxException e) {
             throw unreadable("At %d:%d: %s".formatted(e.line(), e.column(), e.getMessage()));
         } catch (UncheckedIOException e) {
             throw unreadable(String.valueOf(e.getCause()).lines().findFirst().orElse(""));
@@ -88,7 +88,7 @@ public record Rule(Resource resource, boolean prefix, String name, Access access
                 for (JsonNode named : objects(word, value)) {
                     for (var block : named.properties()) {
                         for (JsonNode rule : objects(word, block.getValue())) {
-                            Access access = granted(resource, block.getKey(), rule);
+                            AccessLevel access = granted(resource, block.getKey(), rule);
                             rules.add(new Rule(resource, prefix, block.getKey(), access));
                         }
                     }
@@ -107,7 +107,7 @@ public record Rule(Resource resource, boolean prefix, String name, Access access
             return objects;
         }
 
-        private Access granted(Resource resource, String name, JsonNode rule) {
+        private AccessLevel granted(Resource resource, String name, JsonNode rule) {
             for (var member : rule.properties()) {
                 switch (member.getKey()) {
                     case "policy" -> {}
@@ -119,10 +119,10 @@ public record Rule(Resource resource, boolean prefix, String name, Access access
             return access(resource, name, rule.path("policy"));
         }
 
-        private static Access access(Resource resource, String name, JsonNode value) {
+        private static AccessLevel access(Resource resource, String name, JsonNode value) {
             String word = value.asText();
-            Access access = Access.of(word).orElse(null);
-            if (access == null || access == Access.LIST && resource != Resource.KEY) {
+            AccessLevel access = AccessLevel.of(word).orElse(null);
+            if (access == null || access == AccessLevel.LIST && resource != Resource.KEY) {
                 throw ApiException.refused(
                         "Invalid %s policy: \"%s\"%s, expected read, write%s or deny",
                         resource,

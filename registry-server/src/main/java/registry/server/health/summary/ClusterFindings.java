@@ -2,13 +2,13 @@ package registry.server.health.summary;
 
 import java.util.ArrayList;
 import java.util.List;
-import registry.api.Judgement.Finding;
-import registry.api.Judgement.State;
-import registry.api.Judgement.Subject;
+import registry.api.HealthSummary.Finding;
+import registry.api.HealthSummary.State;
+import registry.api.HealthSummary.Subject;
 import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Right;
-import registry.server.leader.Members.Peer;
+import registry.server.leader.MembershipView.Peer;
 
 /**
  * Reports gossip members that belong to another cluster, with the commands that fix the problem.
@@ -49,7 +49,8 @@ final class ClusterFindings {
     private static String names(List<Peer> members, Authorizer caller) {
         List<String> readable =
                 members.stream()
-                        .filter(member -> caller.allows(Right.read(Resource.NODE, member.name())))
+                        .filter(member ->
+                                caller.allows(Permission.read(Resource.NODE, member.name())))
                         .limit(MAX_NAMES)
                         .map(member -> "%s (%s)".formatted(member.name(), member.address()))
                         .toList();

@@ -19,21 +19,21 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
-import registry.api.Judgement;
-import registry.api.Judgement.Finding;
+import registry.api.HealthSummary;
+import registry.api.HealthSummary.Finding;
 import registry.common.util.LruMap;
+import registry.rpc.ServerRequest;
 import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.Rules;
-import registry.server.health.summary.Judge.Absence;
-import registry.server.health.summary.Judge.Absent;
-import registry.server.health.summary.Judge.Servers;
+import registry.server.acl.policy.CompiledPolicy;
+import registry.server.autopilot.AutopilotHealth.ServerHealth;
+import registry.server.autopilot.ServerHealthMonitor;
+import registry.server.health.summary.HealthEvaluator.Absence;
+import registry.server.health.summary.HealthEvaluator.Absent;
+import registry.server.health.summary.HealthEvaluator.Servers;
 import registry.server.leader.ClusterMembers;
-import registry.server.leader.Members;
-import registry.server.autopilot.Autopilot;
-import registry.server.autopilot.ServersHealth.ServerHealth;
+import registry.server.leader.MembershipView;
 import registry.server.raft.Consensus;
 import registry.server.rpc.ReadPlan;
-import registry.rpc.ServerRequest;
 import registry.server.rpc.ServerRoute;
 import registry.server.state.State;
 import registry.server.state.StateStore;
@@ -68,8 +68,8 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
 
     private final StateStore store;
     private final Consensus consensus;
-    private final Members members;
-    private final Autopilot autopilot;
+    private final MembershipView members;
+    private final ServerHealthMonitor autopilot;
     private final Supplier<List<Finding>> otherProblems;
     private final InstantSource clock;
     private final Thread thread =
@@ -95,9 +95,9 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
      */
     private final Map<Asked, Made> cache = new LruMap<>(16);
 
-    private record Asked(Rules rules, String service) {}
+    private record Asked(CompiledPolicy rules, String service) {}
 
-    private record Made(long index, Instant time, Judgement summary) {}
+    private record Made(long index, Instant time, HealthSummary summary) {}
 
     /**
      * @param otherProblems supplies problems from other parts of the server, such as ACL
@@ -106,8 +106,8 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     public HealthSummaryEndpoint(
             StateStore store,
             Consensus consensus,
-            Members members,
-            Autopilot autopilot,
+            MembershipView members,
+            ServerHealthMonitor autopilot,
             Supplier<List<Finding>> otherProblems,
             InstantSource clock) {
         this.otherProblems = otherProblems;
@@ -130,7 +130,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
         return ReadPlan.now((state, caller) -> cachedSummary(state, caller, service));
     }
 
-    private Judgement cachedSummary(State state, Authorizer caller, String service) {
+    private HealthSummary cachedSummary(State state, Authorizer caller, String service) {
         var cacheKey = new Asked(caller.rules(), service);
         Made last;
         synchronized (cache) {
@@ -149,14 +149,14 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
         return last.summary();
     }
 
-    private Judgement evaluate(State state, Authorizer caller, String service) {
+    private HealthSummary evaluate(State state, Authorizer caller, String service) {
         Instant now = clock.instant();
-        List<Members.Peer> all = members.all();
+        List<MembershipView.Peer> all = members.all();
         Set<String> unreachableHosts =
                 all.stream()
-                        .filter(member -> member.state() == Members.State.FAILED)
-                        .filter(member -> !member.facts().containsKey(Members.ENDED))
-                        .map(Members.Peer::name)
+                        .filter(member -> member.state() == MembershipView.State.FAILED)
+                        .filter(member -> !member.facts().containsKey(MembershipView.ENDED))
+                        .map(MembershipView.Peer::name)
                         .collect(Collectors.toSet());
         List<Finding> problems = new ArrayList<>(otherProblems.get());
         var cluster = new ClusterMembers(consensus);
@@ -166,8 +166,9 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
                         caller,
                         now));
         problems.addAll(ClusterFindings.of(cluster.foreign(all), caller));
-        Judgement summary =
-                new Judge(state, servers(), unreachableHosts, now, service).evaluate(problems);
+        HealthSummary summary =
+                new HealthEvaluator(state, servers(), unreachableHosts, now, service)
+                        .evaluate(problems);
         Map<String, @Nullable Instant> times = firstSeen;
         summary.problems().replaceAll(each -> each.withDefaultSince(times.get(key(each))));
         return summary;
@@ -184,7 +185,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
      * @param now null in the first evaluation of a new leader, which cannot know when the existing
      *     problems started
      */
-    private void updateFirstSeen(Judgement summary, @Nullable Instant now) {
+    private void updateFirstSeen(HealthSummary summary, @Nullable Instant now) {
         var times = new HashMap<String, @Nullable Instant>();
         for (Finding each : summary.problems()) {
             times.put(key(each), firstSeen.getOrDefault(key(each), now));
@@ -255,7 +256,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
             // While the state is unchanged, only time-based problems can appear, so evaluate less
             // often.
             if (consensus.isReadyLeader() && (unchangedPolls < 2 || unchangedPolls % 10 == 0)) {
-                Judgement summary = evaluate(state, Authorizer.ALLOW_ALL, "");
+                HealthSummary summary = evaluate(state, Authorizer.ALLOW_ALL, "");
                 updateFirstSeen(summary, leaderSince == null ? null : now);
                 leaderSince = leaderSince == null ? now : leaderSince;
                 // Log a message only after two consecutive evaluations, to skip transient problems.
@@ -263,7 +264,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
                         && !summary.message().equals(loggedMessage)) {
                     loggedMessage = summary.message();
                     log.atLevel(
-                                    summary.state() == Judgement.State.HEALTHY
+                                    summary.state() == HealthSummary.State.HEALTHY
                                             ? Level.INFO
                                             : Level.WARN)
                             .log(
@@ -278,7 +279,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
                 lastNoLeaderLog = now.minus(NO_LEADER_LOG_INTERVAL).plus(NO_LEADER_LOG_DELAY);
             } else if (now.isAfter(lastNoLeaderLog.plus(NO_LEADER_LOG_INTERVAL))) {
                 lastNoLeaderLog = now;
-                log.warn("no leader elected: message=\"{}\"", Wording.servers(servers()));
+                log.warn("no leader elected: message=\"{}\"", HealthMessages.servers(servers()));
             }
         }
     }
@@ -286,10 +287,12 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     private void updateMissingVoters() {
         Map<String, String> alive =
                 members.all().stream()
-                        .filter(member -> member.state() == Members.State.ALIVE)
+                        .filter(member -> member.state() == MembershipView.State.ALIVE)
                         .collect(
                                 Collectors.toMap(
-                                        Members.Peer::id, Members.Peer::name, (one, _) -> one));
+                                        MembershipView.Peer::id,
+                                        MembershipView.Peer::name,
+                                        (one, _) -> one));
         var current = new TreeMap<String, Absent>();
         for (Consensus.Peer peer : consensus.peers()) {
             if (peer.voter() && !alive.containsKey(peer.id())) {

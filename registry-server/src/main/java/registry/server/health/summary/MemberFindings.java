@@ -10,14 +10,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import registry.api.Judgement.Finding;
-import registry.api.Judgement.State;
-import registry.api.Judgement.Subject;
+import registry.api.HealthSummary.Finding;
+import registry.api.HealthSummary.State;
+import registry.api.HealthSummary.Subject;
 import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Right;
-import registry.server.leader.Members;
-import registry.server.leader.Members.Peer;
+import registry.server.leader.MembershipView;
+import registry.server.leader.MembershipView.Peer;
 
 /**
  * Reports the problems that agents publish through gossip: expiring certificates, failed
@@ -37,7 +37,9 @@ final class MemberFindings {
     /** Returns the problems of the nodes and services that the caller may read. */
     static List<Finding> of(List<Peer> members, Authorizer caller, Instant now) {
         List<Peer> alive =
-                members.stream().filter(each -> each.state() == Members.State.ALIVE).toList();
+                members.stream()
+                        .filter(each -> each.state() == MembershipView.State.ALIVE)
+                        .toList();
         List<Finding> problems = new ArrayList<>(certificates(alive, caller, now));
         problems.addAll(failedRegistrations(alive, caller));
         problems.addAll(warnings(members, caller));
@@ -46,9 +48,9 @@ final class MemberFindings {
 
     private static List<Finding> certificates(List<Peer> alive, Authorizer caller, Instant now) {
         List<Finding> problems = new ArrayList<>();
-        for (String fact : List.of(Members.CERTIFICATE, Members.AUTHORITY)) {
+        for (String fact : List.of(MembershipView.CERTIFICATE, MembershipView.AUTHORITY)) {
             alive.stream()
-                    .filter(each -> caller.allows(Right.read(Resource.NODE, each.name())))
+                    .filter(each -> caller.allows(Permission.read(Resource.NODE, each.name())))
                     .flatMap(each -> expiry(each, fact))
                     .filter(each -> !each.warnAt().isAfter(now))
                     .sorted(Comparator.comparing(Expiry::expiresAt))
@@ -56,7 +58,10 @@ final class MemberFindings {
                     .forEach((valid, expiring) -> {
                         if (!expiring.isEmpty()) {
                             problems.add(
-                                    certificates(fact.equals(Members.AUTHORITY), valid, expiring));
+                                    certificates(
+                                            fact.equals(MembershipView.AUTHORITY),
+                                            valid,
+                                            expiring));
                         }
                     });
         }
@@ -66,7 +71,7 @@ final class MemberFindings {
     private static Finding certificates(boolean isCa, boolean valid, List<Expiry> expiring) {
         Expiry first = expiring.getFirst();
         List<String> nodes = expiring.stream().map(Expiry::node).toList();
-        String message = Wording.certificates(isCa, nodes, valid ? first.expiresAt() : null);
+        String message = HealthMessages.certificates(isCa, nodes, valid ? first.expiresAt() : null);
         Instant since = valid ? first.warnAt() : first.expiresAt();
         return Finding.of(State.DEGRADED, Subject.SERVERS, "", message, since);
     }
@@ -97,12 +102,12 @@ final class MemberFindings {
         for (Peer member : alive) {
             member.facts()
                     .forEach((fact, reason) -> {
-                        String service = fact.replaceFirst("^" + Members.REFUSED, "");
-                        Right needed =
+                        String service = fact.replaceFirst("^" + MembershipView.REFUSED, "");
+                        Permission needed =
                                 service.isEmpty()
-                                        ? Right.read(Resource.NODE, member.name())
-                                        : Right.read(Resource.SERVICE, service);
-                        if (fact.startsWith(Members.REFUSED) && caller.allows(needed)) {
+                                        ? Permission.read(Resource.NODE, member.name())
+                                        : Permission.read(Resource.SERVICE, service);
+                        if (fact.startsWith(MembershipView.REFUSED) && caller.allows(needed)) {
                             nodesByFailure
                                     .computeIfAbsent(
                                             List.of(service, reason), _ -> new ArrayList<>())
@@ -112,7 +117,7 @@ final class MemberFindings {
         }
         nodesByFailure.forEach((failure, nodes) -> {
             String message =
-                    Wording.registrationFailed(failure.getFirst(), nodes, failure.getLast());
+                    HealthMessages.registrationFailed(failure.getFirst(), nodes, failure.getLast());
             problems.add(Finding.of(State.DEGRADED, Subject.SERVICE, "", message, null));
         });
         return problems;
@@ -122,11 +127,12 @@ final class MemberFindings {
     private static List<Finding> warnings(List<Peer> members, Authorizer caller) {
         return members.stream()
                 .filter(each ->
-                        each.state() == Members.State.ALIVE || each.state() == Members.State.FAILED)
-                .filter(each -> caller.allows(Right.read(Resource.NODE, each.name())))
+                        each.state() == MembershipView.State.ALIVE
+                                || each.state() == MembershipView.State.FAILED)
+                .filter(each -> caller.allows(Permission.read(Resource.NODE, each.name())))
                 .flatMap(each ->
                         each.facts().entrySet().stream()
-                                .filter(fact -> fact.getKey().startsWith(Members.WARNING))
+                                .filter(fact -> fact.getKey().startsWith(MembershipView.WARNING))
                                 .map(fact -> each.name() + ": " + fact.getValue())
                                 .map(message ->
                                         Finding.of(

@@ -8,13 +8,13 @@ import org.junit.jupiter.api.Test;
 final class AuthorizerTest {
     @Test
     void rightsReadAsInConsulsErrors() {
-        assertThat(Right.write(Resource.KEY, "app/x")).hasToString("'key:write' on \"app/x\"");
-        assertThat(Right.read(Resource.OPERATOR, "")).hasToString("'operator:read'");
+        assertThat(Permission.write(Resource.KEY, "app/x")).hasToString("'key:write' on \"app/x\"");
+        assertThat(Permission.read(Resource.OPERATOR, "")).hasToString("'operator:read'");
     }
 
     @Test
     void everythingIsAllowedWhileAccessControlIsOff() {
-        assertThatCode(() -> Authorizer.ALLOW_ALL.require(Right.write(Resource.ACL, "")))
+        assertThatCode(() -> Authorizer.ALLOW_ALL.require(Permission.write(Resource.ACL, "")))
                 .doesNotThrowAnyException();
     }
 }

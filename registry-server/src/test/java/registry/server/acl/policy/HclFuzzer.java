@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
 import registry.api.ApiException;
-import registry.common.hcl.Hcl;
 import registry.api.json.Json;
+import registry.common.hcl.HclParser;
 import registry.server.Corpus;
 
 /** Fuzzes the HCL parser and the ACL rule parser, which may only fail with a syntax error. */
@@ -22,12 +22,13 @@ public final class HclFuzzer {
     public static void fuzzerTestOneInput(byte[] input) {
         String text = new String(input, UTF_8);
         try {
-            Json.write(Hcl.parse(text));
-        } catch (Hcl.SyntaxException expected) {
+            Json.write(HclParser.parse(text));
+        } catch (HclParser.SyntaxException expected) {
             // The text may still be a policy in JSON.
         }
         try {
-            Rules.of(Rule.parse(text), false).allowBelow(Right.read(Resource.KEY, "a/b"));
+            CompiledPolicy.of(Rule.parse(text), false)
+                    .allowBelow(Permission.read(Resource.KEY, "a/b"));
         } catch (ApiException expected) {
             // Invalid rules.
         }

@@ -9,11 +9,11 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import registry.api.Judgement.Finding;
+import registry.api.HealthSummary.Finding;
 import registry.server.TestServer.FakeMembers;
 import registry.server.acl.policy.Authorizer;
-import registry.server.leader.Members;
-import registry.server.leader.Members.State;
+import registry.server.leader.MembershipView;
+import registry.server.leader.MembershipView.State;
 
 class MemberFindingsTest {
     /** The lifetimes are one year (the default of {@code registry tls}) and one day. */
@@ -28,7 +28,7 @@ class MemberFindingsTest {
     void reportsCertificateInLastTenthOfLifetimeUpTo30Days(
             String valid, Instant before, Instant due) {
         var members = new FakeMembers();
-        members.put("n1", "10.0.0.1", 0, State.ALIVE, "", Map.of(Members.AUTHORITY, valid));
+        members.put("n1", "10.0.0.1", 0, State.ALIVE, "", Map.of(MembershipView.AUTHORITY, valid));
         assertThat(problems(members, before)).isEmpty();
         assertThat(problems(members, due))
                 .singleElement()
@@ -43,10 +43,13 @@ class MemberFindingsTest {
         var members = new FakeMembers();
         String first = "2026-01-01T00:00:00Z/2026-12-30T12:00:00Z";
         String second = "2026-01-01T00:00:00Z/2027-01-02T00:00:00Z";
-        members.put("n1", "10.0.0.1", 0, State.ALIVE, "", Map.of(Members.CERTIFICATE, second));
-        members.put("n2", "10.0.0.1", 0, State.ALIVE, "", Map.of(Members.CERTIFICATE, first));
-        members.put("n3", "10.0.0.1", 0, State.FAILED, "", Map.of(Members.CERTIFICATE, first));
-        members.put("n4", "10.0.0.1", 0, State.ALIVE, "", Map.of(Members.CERTIFICATE, "/"));
+        members.put(
+                "n1", "10.0.0.1", 0, State.ALIVE, "", Map.of(MembershipView.CERTIFICATE, second));
+        members.put(
+                "n2", "10.0.0.1", 0, State.ALIVE, "", Map.of(MembershipView.CERTIFICATE, first));
+        members.put(
+                "n3", "10.0.0.1", 0, State.FAILED, "", Map.of(MembershipView.CERTIFICATE, first));
+        members.put("n4", "10.0.0.1", 0, State.ALIVE, "", Map.of(MembershipView.CERTIFICATE, "/"));
         members.put("n5", "10.0.0.1", 0, State.ALIVE, "", Map.of());
         assertThat(messagesAt(members, "2026-12-24T00:00:00Z"))
                 .containsExactly(
@@ -65,10 +68,11 @@ class MemberFindingsTest {
     @Test
     void groupsFailedRegistrationsByServiceAndReason() {
         var members = new FakeMembers();
-        Map<String, String> web = Map.of(Members.REFUSED + "web", "permission denied");
+        Map<String, String> web = Map.of(MembershipView.REFUSED + "web", "permission denied");
         members.put("n1", "10.0.0.1", 0, State.ALIVE, "", web);
         members.put("n2", "10.0.0.1", 0, State.ALIVE, "", web);
-        members.put("n3", "10.0.0.1", 0, State.ALIVE, "", Map.of(Members.REFUSED, "no room"));
+        members.put(
+                "n3", "10.0.0.1", 0, State.ALIVE, "", Map.of(MembershipView.REFUSED, "no room"));
         members.put("n4", "10.0.0.1", 0, State.FAILED, "", web);
         members.put("n5", "10.0.0.1", 0, State.ALIVE, "", Map.of("another", "fact"));
         assertThat(messagesAt(members, "2026-12-24T00:00:00Z"))
@@ -80,7 +84,7 @@ class MemberFindingsTest {
     @Test
     void reportsWarningsOfLiveAndFailedMembers() {
         var members = new FakeMembers();
-        Map<String, String> full = Map.of(Members.WARNING + "disk", "the disk is full");
+        Map<String, String> full = Map.of(MembershipView.WARNING + "disk", "the disk is full");
         members.put("n1", "10.0.0.1", 0, State.ALIVE, "", full);
         members.put("n2", "10.0.0.1", 0, State.FAILED, "", full);
         members.put("n3", "10.0.0.1", 0, State.LEFT, "", full);

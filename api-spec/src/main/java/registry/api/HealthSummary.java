@@ -1,0 +1,122 @@
+package registry.api;
+
+import com.fasterxml.jackson.annotation.JsonValue;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The response of {@code GET /v1/health/summary}: the overall health of the cluster and its current
+ * problems.
+ *
+ * @param state the state of the most severe problem
+ * @param message a one-line description of the most severe problem, or of the healthy state
+ * @param leader whether the cluster has a reachable leader; if false, the other fields describe the
+ *     last known state
+ * @param complete false if ACLs hid some of the data from the caller's token
+ * @param services the number of services that were evaluated
+ * @param problems the problems, most severe first. A healthy service is included only if the
+ *     request names it in the {@code service} parameter.
+ */
+public record HealthSummary(
+        State state,
+        String message,
+        boolean leader,
+        boolean complete,
+        int services,
+        List<Finding> problems) {
+    /** A health state. The constants are ordered from most to least severe. */
+    public enum State {
+        DOWN,
+        FLAPPING,
+        DEGRADED,
+        MAINTENANCE,
+        /** No problem is visible to the caller, but ACLs hid some of the data. */
+        UNKNOWN,
+        HEALTHY;
+
+        @JsonValue
+        public String jsonValue() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
+
+    /** The kind of component that a problem affects. */
+    public enum Subject {
+        SERVERS,
+        SERVICE,
+        HAPROXY,
+        NODE;
+
+        @JsonValue
+        public String jsonValue() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
+
+    /**
+     * A problem with the servers, a service, a node or an HAProxy.
+     *
+     * @param name the name of the service or node (for HAProxy, its node); empty for the servers
+     *     and for failed registrations
+     * @param message a description that includes the name of the affected component
+     * @param since when the problem started, or null if unknown
+     * @param healthy the number of instances whose checks are all passing and not flapping; 0 for
+     *     problems other than the health of a service
+     * @param instances the total number of instances; 0 for problems other than the health of a
+     *     service
+     * @param suppressed whether another problem already covers this one, as an unreachable node
+     *     covers the services that it degrades
+     * @param causes at most {@link #MAX_CAUSES} checks: warnings last, and otherwise those that
+     *     affect the most instances first
+     */
+    public record Finding(
+            State state,
+            Subject kind,
+            String name,
+            String message,
+            @Nullable Instant since,
+            int healthy,
+            int instances,
+            boolean suppressed,
+            List<Cause> causes) {
+        public static final int MAX_CAUSES = 5;
+
+        /** Returns a copy that uses {@code defaultSince} if the start time is unknown. */
+        public Finding withDefaultSince(@Nullable Instant defaultSince) {
+            Instant time = since == null ? defaultSince : since;
+            return new Finding(
+                    state, kind, name, message, time, healthy, instances, suppressed, causes);
+        }
+
+        /** Returns a problem without instance counts or causes. */
+        public static Finding of(
+                State state, Subject kind, String name, String message, @Nullable Instant since) {
+            return new Finding(state, kind, name, message, since, 0, 0, false, List.of());
+        }
+    }
+
+    /**
+     * A failing or flapping check that causes a problem.
+     *
+     * @param since when the check entered its current status, or null if unknown
+     * @param output the first line of the check's output, or the reason for maintenance. For a
+     *     flapping check that is currently passing, this is the output of its last failure.
+     * @param changes the number of status changes in the last minute if the check is flapping,
+     *     otherwise 0
+     * @param instances the IDs of the affected service instances on the check's node; empty unless
+     *     the problem is about a service
+     * @param remediation a suggested action with a command, or an empty string if there is none
+     */
+    public record Cause(
+            String node,
+            String checkId,
+            String name,
+            String status,
+            @Nullable Instant since,
+            String output,
+            int changes,
+            List<String> instances,
+            String remediation) {}
+}

@@ -1,0 +1,56 @@
+package registry.api.json;
+
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.databind.PropertyNamingStrategies.NamingBase;
+import java.lang.reflect.RecordComponent;
+import java.util.Locale;
+import java.util.Set;
+import java.util.regex.Pattern;
+
+/**
+ * Turns record components into the names of Consul's API: {@code serviceId} into {@code ServiceID}.
+ */
+public final class ConsulNamingStrategy extends NamingBase {
+    private static final long serialVersionUID = 1L;
+    private static final Set<String> ACRONYMS =
+            Set.of(
+                    "ID", "IDS", "TTL", "HTTP", "HTTPS", "TCP", "UDP", "DNS", "TLS", "URL", "ACL",
+                    "WAN", "LAN", "GRPC", "CAS");
+    private static final Pattern WORD = Pattern.compile("_(.)");
+    private static final ConsulNamingStrategy NAMES = new ConsulNamingStrategy();
+
+    /** What a component is called in JSON. */
+    public static String of(RecordComponent component) {
+        JsonProperty property = component.getAccessor().getAnnotation(JsonProperty.class);
+        return property == null || property.value().isEmpty()
+                ? NAMES.translate(component.getName())
+                : property.value();
+    }
+
+    /** What a key of a configuration file is called in JSON: {@code service_id}. */
+    public static String of(String key) {
+        return NAMES.translate(
+                WORD.matcher(key).replaceAll(word -> word.group(1).toUpperCase(Locale.ROOT)));
+    }
+
+    @Override
+    public String translate(String name) {
+        var out = new StringBuilder(name.length());
+        int start = 0;
+        for (int at = 1; at <= name.length(); at++) {
+            if (at == name.length() || Character.isUpperCase(name.charAt(at))) {
+                String word = name.substring(start, at);
+                String upper = word.toUpperCase(Locale.ROOT);
+                if (upper.equals("IDS")) {
+                    out.append("IDs");
+                } else if (ACRONYMS.contains(upper)) {
+                    out.append(upper);
+                } else {
+                    out.append(upper.charAt(0)).append(word, 1, word.length());
+                }
+                start = at;
+            }
+        }
+        return out.toString();
+    }
+}

@@ -1,0 +1,53 @@
+package registry.api.json;
+
+import com.fasterxml.jackson.core.JsonGenerator;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonToken;
+import com.fasterxml.jackson.databind.DeserializationContext;
+import com.fasterxml.jackson.databind.JsonDeserializer;
+import com.fasterxml.jackson.databind.JsonSerializer;
+import com.fasterxml.jackson.databind.SerializerProvider;
+import java.io.IOException;
+import java.math.BigInteger;
+
+/** JSON numbers from 0 to 2⁶⁴-1, kept in the bits of a {@code long}. */
+public final class UnsignedLongJson {
+    private UnsignedLongJson() {}
+
+    public static final class Writer extends JsonSerializer<Long> {
+        @Override
+        public void serialize(Long value, JsonGenerator out, SerializerProvider p)
+                throws IOException {
+            write(value, out);
+        }
+    }
+
+    public static void write(long value, JsonGenerator out) throws IOException {
+        if (value >= 0) {
+            out.writeNumber(value);
+        } else {
+            out.writeNumber(new BigInteger(Long.toUnsignedString(value)));
+        }
+    }
+
+    public static final class Reader extends JsonDeserializer<Long> {
+        @Override
+        public Long deserialize(JsonParser in, DeserializationContext context) throws IOException {
+            if (in.currentToken() != JsonToken.VALUE_NUMBER_INT) {
+                return (Long) context.handleUnexpectedToken(Long.class, in);
+            }
+            BigInteger value = in.getBigIntegerValue();
+            if (value.signum() < 0 || value.bitLength() > 64) {
+                return (Long)
+                        context.handleWeirdNumberValue(
+                                Long.class, value, "not in the range of unsigned 64 bits");
+            }
+            return value.longValue();
+        }
+
+        @Override
+        public Long getNullValue(DeserializationContext context) {
+            return 0L;
+        }
+    }
+}

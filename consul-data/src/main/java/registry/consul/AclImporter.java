@@ -1,0 +1,165 @@
+package registry.consul;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.UUID;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import registry.api.AclPolicy;
+import registry.api.AclRole;
+import registry.api.AclToken;
+import registry.api.ApiException;
+import registry.common.util.ByteArrays;
+import registry.server.acl.AclOp;
+import registry.server.acl.AclTables;
+import registry.server.acl.StoredToken;
+import registry.server.acl.policy.Rule;
+import registry.server.state.Op;
+
+/** Makes what Consul's snapshots and log say of tokens, policies and roles into operations. */
+final class AclImporter {
+    /** From the beginning of the year 1, where Go counts from. */
+    private static final long SECONDS_TO_1970 = 62_135_596_800L;
+
+    private AclImporter() {}
+
+    static Op command(@Nullable MessageType type, JsonNode request) throws IOException {
+        return switch (type) {
+            case ACL_BOOTSTRAP -> rows(MessageType.ACL_TOKEN, List.of(request.path("Token")));
+            case ACL_TOKEN -> rows(type, request.path("Tokens"));
+            case ACL_POLICY -> rows(type, request.path("Policies"));
+            case ACL_ROLE -> rows(type, request.path("Roles"));
+            case ACL_TOKEN_DELETE -> new AclOp.DeleteTokens(texts(request.path("TokenIDs")));
+            case ACL_POLICY_DELETE ->
+                    each(texts(request.path("PolicyIDs")), AclOp.DeletePolicy::new);
+            case null, default -> each(texts(request.path("RoleIDs")), AclOp.DeleteRole::new);
+        };
+    }
+
+    private static Op each(List<String> ids, Function<String, Op> deletion) {
+        return all(ids.stream().map(deletion).toList());
+    }
+
+    static Op all(List<Op> ops) {
+        return tx -> {
+            ops.forEach(op -> op.apply(tx));
+            return true;
+        };
+    }
+
+    static Op rows(@Nullable MessageType type, Iterable<JsonNode> rows) throws IOException {
+        var ops = new ArrayList<Op>();
+        for (JsonNode value : rows) {
+            ObjectNode row = ConsulStructMapper.record(value, ObjectNode.class);
+            // Its bytes are no text, and another hash is made here.
+            row.remove("Hash");
+            ops.add(
+                    switch (type) {
+                        case ACL_TOKEN -> token(row);
+                        case ACL_POLICY -> {
+                            AclPolicy policy = ConsulStructMapper.record(row, AclPolicy.class);
+                            yield tx -> AclTables.put(tx, AclTables.POLICIES, policy);
+                        }
+                        case null, default -> {
+                            AclRole role = ConsulStructMapper.record(row, AclRole.class);
+                            yield tx -> AclTables.put(tx, AclTables.ROLES, role);
+                        }
+                    });
+        }
+        return all(ops);
+    }
+
+    private static Op token(ObjectNode row) throws IOException {
+        var ops = new ArrayList<Op>();
+        ArrayNode policies =
+                row.path("Policies") instanceof ArrayNode given ? given : row.putArray("Policies");
+        if (policies.isEmpty() && row.path("Type").asText("").equals("management")) {
+            policies.addObject().put("ID", AclTables.MANAGEMENT);
+        }
+        String rules = row.path("Rules").asText("");
+        if (!rules.isEmpty()) {
+            AclPolicy own = legacy(row.path("AccessorID").asText(), rules);
+            policies.addObject().put("ID", own.id());
+            ops.add(tx -> AclTables.put(tx, AclTables.POLICIES, own));
+        }
+        row.put("CreateTime", time(row.path("CreateTime")));
+        row.put("ExpirationTime", time(row.path("ExpirationTime")));
+        AclToken token = ConsulStructMapper.record(row, AclToken.class);
+        ops.add(tx -> {
+            AclTables.markBootstrapped(tx);
+            return AclTables.put(tx, token, 0);
+        });
+        return all(ops);
+    }
+
+    /** Gives imported tokens the rest of their time, and removes those that have expired. */
+    static Op restartExpiry(Instant now) {
+        return tx -> {
+            for (StoredToken row : List.copyOf(tx.table(AclTables.TOKENS).rows().values())) {
+                String expiration = row.token().expirationTime();
+                if (!expiration.isEmpty()) {
+                    long left = Duration.between(now, Instant.parse(expiration)).toMillis();
+                    if (left <= 0) {
+                        tx.delete(AclTables.TOKENS, AclTables.key(row.token()));
+                    } else {
+                        tx.put(AclTables.TOKENS, new StoredToken(row.token(), tx.time() + left));
+                    }
+                }
+            }
+            return true;
+        };
+    }
+
+    /** Before Consul 1.4 tokens had rules of their own, and a rule's name was always a prefix. */
+    private static AclPolicy legacy(String accessorId, String rules) throws IOException {
+        String name = "legacy-" + accessorId;
+        String id = UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8)).toString();
+        List<Rule> parsed;
+        try {
+            parsed = Rule.parse(rules);
+        } catch (ApiException e) {
+            throw new IOException("token " + accessorId + ": " + e.text(), e);
+        }
+        String prefixes =
+                parsed.stream()
+                        .map(rule -> new Rule(rule.resource(), true, rule.name(), rule.access()))
+                        .map(Rule::toString)
+                        .collect(Collectors.joining("\n"));
+        return AclPolicy.of(id, name, "", prefixes);
+    }
+
+    /** Go's binary form: version, seconds, nanoseconds, zone. */
+    private static String time(JsonNode value) throws IOException {
+        byte[] bytes = value.isNull() || value.isMissingNode() ? null : value.binaryValue();
+        if (bytes == null || bytes.length < 13) {
+            return "";
+        }
+        ByteBuffer in = ByteBuffer.wrap(bytes, 1, 12);
+        return Instant.ofEpochSecond(in.getLong() - SECONDS_TO_1970, in.getInt()).toString();
+    }
+
+    /** A time as Go writes it, in UTC. */
+    static byte[] binary(String time) {
+        Instant instant = Instant.parse(time);
+        return ByteArrays.of(
+                (byte) 1, instant.getEpochSecond() + SECONDS_TO_1970, instant.getNano(), (short) 0);
+    }
+
+    private static List<String> texts(JsonNode list) throws JsonProcessingException {
+        var texts = new ArrayList<String>();
+        for (JsonNode each : list) {
+            texts.add(ConsulStructMapper.record(each, String.class));
+        }
+        return List.copyOf(texts);
+    }
+}

@@ -1,0 +1,147 @@
+package registry.consul;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import registry.api.json.Json;
+import registry.common.os.DurableFiles;
+
+/**
+ * What was registered over the API of a Consul agent and lies in its data directory: a file of JSON
+ * for each service below {@code services} and for each check below {@code checks}.
+ *
+ * @param services as bodies of {@code PUT /v1/agent/service/register}
+ * @param checks as bodies of {@code PUT /v1/agent/check/register}
+ * @param unreadable files that could not be read, with the reason
+ */
+public record ConsulAgentStateReader(
+        List<ObjectNode> services, List<ObjectNode> checks, List<String> unreadable) {
+    private static final String NODE_ID = "node-id";
+    private static final String SERVICES = "services";
+    private static final String CHECKS = "checks";
+
+    public static boolean areIn(Path dataDir) {
+        return Stream.of(NODE_ID, SERVICES, CHECKS)
+                .anyMatch(name -> Files.exists(dataDir.resolve(name)));
+    }
+
+    public static String nodeId(Path dataDir) throws IOException {
+        Path file = dataDir.resolve(NODE_ID);
+        return Files.exists(file) ? Files.readString(file).strip() : "";
+    }
+
+    public static ConsulAgentStateReader read(Path dataDir, Instant now) throws IOException {
+        List<String> unreadable = new ArrayList<>();
+        List<ObjectNode> services =
+                files(dataDir.resolve(SERVICES), unreadable, ConsulAgentStateReader::service);
+        Map<String, String> statuses = new HashMap<>();
+        files(
+                dataDir.resolve(CHECKS).resolve("state"),
+                unreadable,
+                file -> {
+                    if (file.path("Expires").longValue() > now.getEpochSecond()) {
+                        statuses.put(text(file, "CheckID"), text(file, "Status"));
+                    }
+                    return null;
+                });
+        List<ObjectNode> checks =
+                files(dataDir.resolve(CHECKS), unreadable, file -> check(file, statuses));
+        return new ConsulAgentStateReader(services, checks, List.copyOf(unreadable));
+    }
+
+    private static List<ObjectNode> files(
+            Path directory,
+            List<String> unreadable,
+            Function<JsonNode, @Nullable ObjectNode> reader)
+            throws IOException {
+        List<ObjectNode> read = new ArrayList<>();
+        if (!Files.isDirectory(directory)) {
+            return read;
+        }
+        // Consul writes beside the file and renames.
+        try (DirectoryStream<Path> files =
+                Files.newDirectoryStream(
+                        directory,
+                        file -> Files.isRegularFile(file) && !file.toString().endsWith(".tmp"))) {
+            for (Path file : files) {
+                try {
+                    JsonNode json = Json.tree(Files.readAllBytes(file));
+                    // Those of configuration files are read from there again.
+                    ObjectNode body =
+                            text(json, "Source").equals("local") ? null : reader.apply(json);
+                    if (body != null) {
+                        read.add(body);
+                    }
+                } catch (IOException | UncheckedIOException | IllegalArgumentException e) {
+                    unreadable.add(file + ": " + DurableFiles.reason(e));
+                }
+            }
+        }
+        return read;
+    }
+
+    private static ObjectNode service(JsonNode file) {
+        JsonNode service = file.path("Service");
+        String name = text(service, "Service");
+        if (name.isEmpty()) {
+            throw new IllegalArgumentException("a service without a name");
+        }
+        if (!text(service, "Kind").isEmpty()) {
+            throw new IllegalArgumentException("a proxy of a mesh, which is not there");
+        }
+        ObjectNode body = service.deepCopy();
+        body.retain(
+                "ID",
+                "Tags",
+                "Address",
+                "TaggedAddresses",
+                "Meta",
+                "Port",
+                "SocketPath",
+                "Locality",
+                "Weights",
+                "EnableTagOverride");
+        return body.put("Name", name).put("Token", text(file, "Token"));
+    }
+
+    /**
+     * @param statuses that were reported and still hold, by the check's id
+     */
+    private static ObjectNode check(JsonNode file, Map<String, String> statuses) {
+        JsonNode check = file.path("Check");
+        String id = text(check, "CheckID");
+        if (id.isEmpty()) {
+            throw new IllegalArgumentException("a check without an id");
+        }
+        ObjectNode body = Json.mapper().createObjectNode();
+        if (file.path("ChkType") instanceof ObjectNode type) {
+            body.setAll(type);
+        }
+        if (!text(body, "OSService").isEmpty()) {
+            throw new IllegalArgumentException("a check of the kind OSService");
+        }
+        body.remove(List.of("CheckID", "OSService", "ProxyHTTP", "ProxyGRPC"));
+        for (String name : List.of("Name", "Notes", "ServiceID")) {
+            body.put(name, text(check, name));
+        }
+        return body.put("ID", id)
+                .put("Status", statuses.getOrDefault(id, text(check, "Status")))
+                .put("Token", text(file, "Token"));
+    }
+
+    private static String text(JsonNode object, String member) {
+        return object.path(member).asText("");
+    }
+}

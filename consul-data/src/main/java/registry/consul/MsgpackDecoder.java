@@ -1,0 +1,98 @@
+package registry.consul;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import org.msgpack.core.ExtensionTypeHeader;
+import org.msgpack.core.MessageFormat;
+import org.msgpack.core.MessageUnpacker;
+
+/**
+ * Consul's MessagePack as JSON trees, whose members have the names of the HTTP API. It writes text
+ * and bytes with the same tag: what is not UTF-8 is taken for bytes, and so is the value of a key.
+ */
+final class MsgpackDecoder {
+    private static final int MAX_DEPTH = 64;
+    private static final int MAX_BYTES = 64 << 20;
+    private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
+
+    private MsgpackDecoder() {}
+
+    /**
+     * The next value.
+     *
+     * @param entry whether it is a key-value entry; those in a member {@code DirEnt} are anyway
+     */
+    static JsonNode read(MessageUnpacker in, boolean entry) throws IOException {
+        return read(in, entry, 0);
+    }
+
+    private static JsonNode read(MessageUnpacker in, boolean entry, int depth) throws IOException {
+        if (depth > MAX_DEPTH) {
+            throw new IOException("a value is nested more than " + MAX_DEPTH + " levels deep");
+        }
+        MessageFormat format = in.getNextFormat();
+        return switch (format.getValueType()) {
+            case NIL -> {
+                in.unpackNil();
+                yield JSON.nullNode();
+            }
+            case BOOLEAN -> JSON.booleanNode(in.unpackBoolean());
+            case INTEGER ->
+                    format == MessageFormat.UINT64
+                            ? JSON.numberNode(in.unpackBigInteger())
+                            : JSON.numberNode(in.unpackLong());
+            case FLOAT -> JSON.numberNode(in.unpackDouble());
+            case STRING, BINARY -> text(bytes(in));
+            case ARRAY -> {
+                var list = JSON.arrayNode();
+                for (int left = in.unpackArrayHeader(); left > 0; left--) {
+                    list.add(read(in, false, depth + 1));
+                }
+                yield list;
+            }
+            case MAP -> map(in, entry, depth);
+            case EXTENSION -> {
+                ExtensionTypeHeader header = in.unpackExtensionTypeHeader();
+                yield JSON.binaryNode(in.readPayload(bounded(header.getLength())));
+            }
+        };
+    }
+
+    private static ObjectNode map(MessageUnpacker in, boolean entry, int depth) throws IOException {
+        ObjectNode map = JSON.objectNode();
+        for (int left = in.unpackMapHeader(); left > 0; left--) {
+            String name = new String(bytes(in), StandardCharsets.UTF_8);
+            boolean value =
+                    entry && name.equals("Value") && in.getNextFormat() != MessageFormat.NIL;
+            map.set(
+                    name,
+                    value
+                            ? JSON.binaryNode(bytes(in))
+                            : read(in, name.equals("DirEnt"), depth + 1));
+        }
+        return map;
+    }
+
+    private static byte[] bytes(MessageUnpacker in) throws IOException {
+        return in.readPayload(bounded(in.unpackRawStringHeader()));
+    }
+
+    private static int bounded(int length) throws IOException {
+        if (length > MAX_BYTES) {
+            throw new IOException("a value has " + length + " bytes");
+        }
+        return length;
+    }
+
+    private static JsonNode text(byte[] bytes) {
+        String text = new String(bytes, StandardCharsets.UTF_8);
+        boolean replaced =
+                text.indexOf('\uFFFD') >= 0
+                        && !Arrays.equals(text.getBytes(StandardCharsets.UTF_8), bytes);
+        return replaced ? JSON.binaryNode(bytes) : JSON.textNode(text);
+    }
+}

@@ -1,0 +1,168 @@
+package registry.consul;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.apache.commons.io.function.IOBiConsumer;
+import org.jspecify.annotations.Nullable;
+import org.msgpack.core.MessagePack;
+import org.msgpack.core.MessagePackException;
+import registry.api.CatalogDeregistration;
+import registry.api.KvPair;
+import registry.api.KvWrite;
+import registry.api.PreparedQuery;
+import registry.api.Session;
+import registry.api.Txn;
+import registry.server.catalog.CatalogOp;
+import registry.server.fsm.Fsm;
+import registry.server.kv.KvOp;
+import registry.server.kv.KvTable;
+import registry.server.preparedquery.QueryOp;
+import registry.server.session.SessionOp;
+import registry.server.state.Op;
+import registry.server.state.State;
+import registry.server.txn.TxnOp;
+
+/** Applies commands of Consul's log to a state, as they were applied there. */
+final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
+    /** Set in types that an older Consul may skip. */
+    private static final int MAY_BE_SKIPPED = 0x80;
+
+    /**
+     * Between any two commands: a lock that was taken was free, whatever its lock-delay says here.
+     */
+    private static final long STEP_MILLIS = 61_000;
+
+    private final Map<String, Integer> left;
+    private State state;
+
+    RaftLogReplayer(State state, Map<String, Integer> left) {
+        this.state = state;
+        this.left = left;
+    }
+
+    @Override
+    public void accept(Long index, byte[] command) throws IOException {
+        int type = Byte.toUnsignedInt(command[0]) & ~MAY_BE_SKIPPED;
+        try {
+            JsonNode request =
+                    MsgpackDecoder.read(
+                            MessagePack.newDefaultUnpacker(command, 1, command.length - 1), false);
+            Op op = op(type, request);
+            if (op != null) {
+                apply(index, op);
+            }
+        } catch (JsonProcessingException e) {
+            ImportReport.count(
+                    left, "commands of type " + MessageType.title(type) + " that can't be read");
+        } catch (MessagePackException | IllegalArgumentException | ClassCastException e) {
+            // No MessagePack, a verb that there is not, or a value in the place of a map.
+            throw new IOException("command " + index + " of Consul's log can't be read: " + e, e);
+        }
+    }
+
+    private void apply(long index, Op op) {
+        state = Fsm.after(state, index, state.time() + STEP_MILLIS, op);
+        if (KvTable.hasPendingDelays(state)) {
+            state =
+                    Fsm.after(
+                            state,
+                            index,
+                            state.time(),
+                            new KvOp.StartLockDelays(index, state.time()));
+        }
+    }
+
+    /** The state after all commands; whoever has a time limit gets all of it. */
+    State state() {
+        apply(state.index() + 1, new SessionOp.ResetTtls(0));
+        apply(state.index() + 1, AclImporter.restartExpiry(Instant.now()));
+        return state;
+    }
+
+    private @Nullable Op op(int type, JsonNode request) throws IOException {
+        return switch (MessageType.of(type)) {
+            case REGISTER -> new CatalogOp.Register(ConsulStructMapper.registration(request));
+            case DEREGISTER ->
+                    new CatalogOp.Deregister(
+                            ConsulStructMapper.record(request, CatalogDeregistration.class));
+            case KVS -> new KvOp.Write(write(request));
+            case SESSION -> session(request);
+            case PREPARED_QUERY -> query(request);
+            case TXN -> txn(request);
+            // A tombstone that is forgotten is missed by nobody here.
+            case TOMBSTONE -> null;
+            case ACL_BOOTSTRAP,
+                    ACL_TOKEN,
+                    ACL_TOKEN_DELETE,
+                    ACL_POLICY,
+                    ACL_POLICY_DELETE,
+                    ACL_ROLE,
+                    ACL_ROLE_DELETE ->
+                    AclImporter.command(MessageType.of(type), request);
+            case null, default -> {
+                MessageType.leave(type, left);
+                yield null;
+            }
+        };
+    }
+
+    private static KvWrite write(JsonNode request) throws IOException {
+        KvPair entry = ConsulStructMapper.pair(request.path("DirEnt"));
+        String verb = request.path("Op").asText().toUpperCase(Locale.ROOT).replace('-', '_');
+        return new KvWrite(
+                KvWrite.Verb.valueOf(verb),
+                entry.key(),
+                entry.value(),
+                entry.flags(),
+                entry.modifyIndex(),
+                entry.session());
+    }
+
+    private Op session(JsonNode request) throws IOException {
+        Session session = ConsulStructMapper.session(request.path("Session"));
+        return request.path("Op").asText().equals("destroy")
+                ? new SessionOp.Destroy(session.id())
+                : new SessionOp.Create(session, ConsulStructMapper.graceMillis(session));
+    }
+
+    private static Op query(JsonNode request) throws IOException {
+        PreparedQuery query = ConsulStructMapper.record(request.path("Query"), PreparedQuery.class);
+        return switch (request.path("Op").asText()) {
+            case "delete" -> new QueryOp.Delete(query.id());
+            case "update" -> new QueryOp.Update(query);
+            default -> new QueryOp.Create(query);
+        };
+    }
+
+    private static Op txn(JsonNode request) throws IOException {
+        List<Txn.Op> steps = new ArrayList<>();
+        for (JsonNode each : request.path("Ops")) {
+            // Members that a step doesn't have are null, or have no verb.
+            each.properties().removeIf(step -> step.getValue().path("Verb").asText().isEmpty());
+            JsonNode kv = ((ObjectNode) each).remove("KV");
+            steps.add(
+                    kv == null
+                            ? ConsulStructMapper.record(each, Txn.Op.class)
+                            : new Txn.Op(kv(kv), null, null, null));
+        }
+        return new TxnOp(new Txn(steps));
+    }
+
+    private static Txn.Kv kv(JsonNode step) throws IOException {
+        KvPair entry = ConsulStructMapper.pair(step.path("DirEnt"));
+        return new Txn.Kv(
+                step.path("Verb").asText(),
+                entry.key(),
+                entry.value(),
+                entry.flags(),
+                entry.modifyIndex(),
+                entry.session() == null ? "" : entry.session());
+    }
+}

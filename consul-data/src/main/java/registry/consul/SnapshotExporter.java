@@ -1,0 +1,302 @@
+package registry.consul;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.lang.reflect.Method;
+import java.lang.reflect.RecordComponent;
+import java.math.BigInteger;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.apache.commons.io.function.IOBiConsumer;
+import org.jspecify.annotations.Nullable;
+import registry.api.AclGrants;
+import registry.api.AclPolicy;
+import registry.api.AclRole;
+import registry.api.AclToken;
+import registry.api.HealthCheck;
+import registry.api.KvPair;
+import registry.api.Node;
+import registry.api.NodeService;
+import registry.api.PreparedQuery;
+import registry.api.Session;
+import registry.api.json.ConsulNamingStrategy;
+import registry.api.json.Json;
+import registry.server.acl.AclObjects;
+import registry.server.acl.AclTables;
+import registry.server.catalog.CatalogTable;
+import registry.server.catalog.Instance;
+import registry.server.kv.KvTable;
+import registry.server.kv.Tombstone;
+import registry.server.preparedquery.QueryTable;
+import registry.server.session.SessionRow;
+import registry.server.session.SessionTable;
+import registry.server.state.State;
+
+/**
+ * The rows of a state as a snapshot of Consul 1.9.8 has them: maps, lists, texts, bytes, numbers
+ * and booleans, with all members, the unset ones too.
+ */
+record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
+    private static final String CONSUL = "consul";
+
+    private static final JsonNode PROXY =
+            Json.tree(
+                    """
+                    {"Config":null,"DestinationServiceID":"","DestinationServiceName":"",
+                    "Expose":{"Checks":false,"Paths":null},"LocalServiceAddress":"",
+                    "LocalServicePort":0,"MeshGateway":{"Mode":""},"Upstreams":null}
+                    """
+                            .getBytes(StandardCharsets.US_ASCII));
+
+    /** Members of a check's definition that Consul 1.9 does not know. */
+    private static final Set<String> AFTER_1_9 =
+            Set.of(
+                    "DisableRedirects",
+                    "H2PING",
+                    "H2PingUseTLS",
+                    "OSService",
+                    "SessionName",
+                    "TCPUseTLS",
+                    "TLSServerName",
+                    "UDP");
+
+    void write() throws IOException {
+        for (Node node : state.table(CatalogTable.NODES).rows().values()) {
+            node(node);
+        }
+        for (SessionRow live : state.table(SessionTable.SESSIONS).rows().values()) {
+            sink.accept(MessageType.SESSION, session(live.session()));
+        }
+        for (KvPair pair : state.table(KvTable.PAIRS).rows().values()) {
+            sink.accept(MessageType.KVS, entry(pair));
+        }
+        for (Tombstone grave : state.table(KvTable.TOMBSTONES).rows().values()) {
+            var pair = new KvPair(0, grave.key(), 0, null, null, 0, grave.index());
+            sink.accept(MessageType.TOMBSTONE, entry(pair));
+        }
+        for (PreparedQuery query : state.table(QueryTable.QUERIES).rows().values()) {
+            sink.accept(MessageType.PREPARED_QUERY, members(query));
+        }
+        for (AclToken token : AclTables.tokens(state)) {
+            sink.accept(MessageType.ACL_TOKEN, token(token));
+        }
+        for (AclPolicy policy : state.table(AclTables.POLICIES).rows().values()) {
+            SortedMap<String, @Nullable Object> row = members(policy);
+            row.put("Datacenters", nullIfEmpty(policy.datacenters()));
+            row.put("Hash", Base64.getDecoder().decode(policy.hash()));
+            row.put("Syntax", 0);
+            sink.accept(MessageType.ACL_POLICY, row);
+        }
+        for (AclRole role : state.table(AclTables.ROLES).rows().values()) {
+            sink.accept(MessageType.ACL_ROLE, granted(role, role.grants(), role.hash()));
+        }
+        indexes();
+    }
+
+    private Object token(AclToken token) {
+        SortedMap<String, @Nullable Object> row = granted(token, token.grants(), token.hash());
+        row.put("Roles", links(token, "Roles"));
+        row.put("CreateTime", AclImporter.binary(token.createTime()));
+        String end = token.expirationTime();
+        row.put("ExpirationTime", end.isEmpty() ? null : AclImporter.binary(end));
+        row.put("ExpirationTTL", 0);
+        row.put("AuthMethod", "");
+        row.put("Rules", "");
+        row.put("Type", "");
+        return row;
+    }
+
+    /** A token or role, without templated policies, which Consul 1.9.8 does not know. */
+    private SortedMap<String, @Nullable Object> granted(
+            Record object, AclGrants grants, String hash) {
+        SortedMap<String, @Nullable Object> row = members(object);
+        row.remove("Grants");
+        row.put("Hash", Base64.getDecoder().decode(hash));
+        row.put("Policies", links(object, "Policies"));
+        row.put(
+                "NodeIdentities",
+                nullIfEmpty(
+                        grants.nodeIdentities().stream().map(SnapshotExporter::members).toList()));
+        List<Object> services = new ArrayList<>();
+        for (var each : grants.serviceIdentities()) {
+            var identity = members(each);
+            identity.put("Datacenters", nullIfEmpty(each.datacenters()));
+            services.add(identity);
+        }
+        row.put("ServiceIdentities", nullIfEmpty(services));
+        return row;
+    }
+
+    private @Nullable Object links(Object object, String member) {
+        return Json.mapper()
+                .convertValue(AclObjects.shown(state, object).get(member), Object.class);
+    }
+
+    /** First the node alone, then with each of its services and checks. */
+    private void node(Node node) throws IOException {
+        sink.accept(MessageType.REGISTER, registration(node, null, null));
+        List<HealthCheck> checks = CatalogTable.checksOn(state, node.node());
+        boolean hasAgent =
+                checks.stream().anyMatch(row -> row.checkId().equals(HealthCheck.SERF_HEALTH));
+        for (Instance instance : CatalogTable.instancesOn(state, node.node())) {
+            boolean byAgent = hasAgent && !instance.id().equals(CONSUL);
+            sink.accept(
+                    MessageType.REGISTER,
+                    registration(node, service(instance.service(), byAgent), null));
+        }
+        for (HealthCheck check : checks) {
+            sink.accept(MessageType.REGISTER, registration(node, null, check(check)));
+        }
+    }
+
+    private static Object registration(
+            Node node, @Nullable Object service, @Nullable Object check) {
+        return row(
+                "Address", node.address(),
+                "Check", check,
+                "Checks", null,
+                "CreateIndex", node.createIndex(),
+                "Datacenter", node.datacenter(),
+                "ID", node.id(),
+                "ModifyIndex", node.modifyIndex(),
+                "Node", node.node(),
+                "NodeMeta", node.meta(),
+                "Service", service,
+                "SkipNodeUpdate", false,
+                "TaggedAddresses", node.taggedAddresses(),
+                "Token", "");
+    }
+
+    /**
+     * @param byAgent whether an agent has registered it: those always send a map of addresses
+     */
+    private static Object service(NodeService service, boolean byAgent) {
+        SortedMap<String, @Nullable Object> row = members(service);
+        boolean isNative = service.connect().path("Native").booleanValue();
+        row.put("Connect", row("Native", isNative, "SidecarService", null));
+        row.put("LocallyRegisteredAsSidecar", false);
+        row.put("Proxy", proxy(service));
+        if (service.taggedAddresses() == null || service.taggedAddresses().isEmpty()) {
+            row.put("TaggedAddresses", byAgent ? Map.of() : null);
+        }
+        row.put("Tags", nullIfEmpty(service.tags()));
+        return row;
+    }
+
+    /** All members that Consul's structure has, those that are set as they were registered. */
+    private static Object proxy(NodeService service) {
+        ObjectNode proxy = PROXY.deepCopy();
+        service.proxy().properties().stream()
+                .filter(member -> !member.getValue().isEmpty() || member.getValue().isValueNode())
+                .forEach(member -> proxy.set(member.getKey(), member.getValue()));
+        return Json.mapper().convertValue(proxy, Object.class);
+    }
+
+    private static Object check(HealthCheck check) {
+        SortedMap<String, @Nullable Object> row = members(check);
+        row.keySet().removeAll(List.of("Interval", "Since", "Timeout"));
+        row.put("ServiceTags", nullIfEmpty(check.serviceTags()));
+        SortedMap<String, @Nullable Object> definition = members(check.definition());
+        definition
+                .entrySet()
+                .removeIf(member ->
+                        AFTER_1_9.contains(member.getKey())
+                                && (Boolean.FALSE.equals(member.getValue())
+                                        || "".equals(member.getValue())));
+        row.put("Definition", definition);
+        return row;
+    }
+
+    private static <T> @Nullable List<T> nullIfEmpty(List<T> list) {
+        return list.isEmpty() ? null : list;
+    }
+
+    private static Object session(Session session) {
+        SortedMap<String, @Nullable Object> row = members(session);
+        row.put("Checks", session.nodeChecks().isEmpty() ? List.of() : null);
+        return row;
+    }
+
+    private static Object entry(KvPair pair) {
+        SortedMap<String, @Nullable Object> row = members(pair);
+        row.put("Session", pair.session() == null ? "" : pair.session());
+        if (pair.flags() < 0) {
+            row.put("Flags", new BigInteger(Long.toUnsignedString(pair.flags())));
+        }
+        return row;
+    }
+
+    /**
+     * A record as Consul's structure with the same members: durations are nanoseconds, texts are
+     * never null, and what Consul leaves out when it is empty is left out.
+     */
+    private static SortedMap<String, @Nullable Object> members(Record record) {
+        var row = new TreeMap<String, @Nullable Object>();
+        for (RecordComponent component : record.getClass().getRecordComponents()) {
+            try {
+                Method accessor = component.getAccessor();
+                Object value = accessor.invoke(record);
+                if (value != null || !accessor.isAnnotationPresent(JsonInclude.class)) {
+                    row.put(
+                            ConsulNamingStrategy.of(component),
+                            value == null ? zero(component.getType()) : plain(value));
+                }
+            } catch (ReflectiveOperationException e) {
+                throw new IllegalStateException(e);
+            }
+        }
+        return row;
+    }
+
+    private static @Nullable Object zero(Class<?> type) {
+        return type == String.class ? "" : type == Duration.class ? 0 : null;
+    }
+
+    private static Object plain(Object value) {
+        return switch (value) {
+            case Record record -> members(record);
+            case Duration duration -> duration.toNanos();
+            case List<?> list -> list.stream().map(SnapshotExporter::plain).toList();
+            case Map<?, ?> map -> {
+                var row = new TreeMap<String, Object>();
+                map.forEach((name, each) -> row.put(String.valueOf(name), plain(each)));
+                yield row;
+            }
+            default -> value;
+        };
+    }
+
+    /** When each table last changed: not after the state itself. */
+    private void indexes() throws IOException {
+        Set<String> names = new TreeSet<>(List.of("checks", "coordinates", "kvs", "nodes"));
+        names.addAll(List.of("prepared-queries", "services", "sessions", "tombstones"));
+        if (!state.table(AclTables.TOKENS).rows().isEmpty()) {
+            names.addAll(List.of("acl-policies", "acl-roles", "acl-token-bootstrap", "acl-tokens"));
+        }
+        for (Instance instance : state.table(CatalogTable.INSTANCES).rows().values()) {
+            names.add("service." + instance.service().service());
+        }
+        for (String name : names) {
+            sink.accept(MessageType.INDEX, row("Key", name, "Value", state.index()));
+        }
+    }
+
+    /** Members by name: names and values by turns. */
+    private static SortedMap<String, @Nullable Object> row(@Nullable Object... members) {
+        var row = new TreeMap<String, @Nullable Object>();
+        for (int i = 0; i < members.length; i += 2) {
+            row.put(String.valueOf(members[i]), members[i + 1]);
+        }
+        return row;
+    }
+}

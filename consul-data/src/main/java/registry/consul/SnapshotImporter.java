@@ -1,0 +1,149 @@
+package registry.consul;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import registry.api.CatalogRegistration;
+import registry.api.HealthCheck;
+import registry.api.KvPair;
+import registry.api.Node;
+import registry.api.PreparedQuery;
+import registry.api.Session;
+import registry.server.catalog.CatalogTable;
+import registry.server.catalog.IndexKeys;
+import registry.server.catalog.Instance;
+import registry.server.kv.KvTable;
+import registry.server.kv.Tombstone;
+import registry.server.preparedquery.QueryTable;
+import registry.server.session.SessionRow;
+import registry.server.session.SessionTable;
+import registry.server.state.Keys;
+import registry.server.state.Op;
+import registry.server.state.State;
+import registry.server.state.Tx;
+
+/** Makes the rows of a snapshot of Consul into a state. */
+final class SnapshotImporter {
+    private final String datacenter;
+    private final Set<String> nodes = new HashSet<>();
+    private final List<Instance> instances = new ArrayList<>();
+    private final List<HealthCheck> checks = new ArrayList<>();
+    private final Set<String> sessions = new HashSet<>();
+    private final List<KvPair> pairs = new ArrayList<>();
+    private final List<Op> tokens = new ArrayList<>();
+    private final Tx state;
+    private final Map<String, Integer> left;
+
+    /**
+     * @param datacenter that nodes are in which don't say so
+     * @param left counts what has no place here
+     */
+    SnapshotImporter(long index, String datacenter, Map<String, Integer> left) {
+        this.datacenter = datacenter;
+        this.state = new Tx(State.empty(), index, 0);
+        this.left = left;
+    }
+
+    /** Takes a row, or counts it among what is left out. */
+    void add(int type, JsonNode row) throws IOException {
+        if (isForeign(row) || isForeign(row.path("Service")) || isForeign(row.path("Check"))) {
+            ImportReport.count(left, "rows of other namespaces, partitions or peers");
+            return;
+        }
+        try {
+            switch (MessageType.of(type)) {
+                case REGISTER -> registration(row);
+                case KVS -> pairs.add(ConsulStructMapper.pair(row));
+                case SESSION -> session(row);
+                case TOMBSTONE -> {
+                    KvPair grave = ConsulStructMapper.pair(row);
+                    state.put(
+                            KvTable.TOMBSTONES, new Tombstone(grave.key(), grave.modifyIndex(), 0));
+                }
+                case PREPARED_QUERY ->
+                        state.put(
+                                QueryTable.QUERIES,
+                                ConsulStructMapper.record(row, PreparedQuery.class));
+                case ACL_TOKEN, ACL_POLICY, ACL_ROLE ->
+                        tokens.add(AclImporter.rows(MessageType.of(type), List.of(row)));
+                case null, default -> MessageType.leave(type, left);
+            }
+        } catch (JsonProcessingException e) {
+            ImportReport.count(
+                    left, "rows of type " + MessageType.title(type) + " that can't be read");
+        }
+    }
+
+    private static boolean isForeign(JsonNode row) {
+        return !isDefault(row, "Namespace")
+                || !isDefault(row, "Partition")
+                || !row.path("PeerName").asText().isEmpty();
+    }
+
+    private static boolean isDefault(JsonNode row, String member) {
+        String name = row.path(member).asText();
+        return name.isEmpty() || name.equals("default") || name.equals("null");
+    }
+
+    private void registration(JsonNode row) throws IOException {
+        CatalogRegistration registration = ConsulStructMapper.registration(row);
+        long created = row.path("CreateIndex").longValue();
+        long modified = row.path("ModifyIndex").longValue();
+        Node node = registration.toNode(datacenter).withIndexes(created, modified);
+        if (nodes.add(Keys.fold(node.node()))) {
+            state.put(CatalogTable.NODES, node);
+        }
+        if (registration.service() != null) {
+            instances.add(new Instance(Keys.fold(node.node()), registration.service()));
+        }
+        checks.addAll(registration.checks());
+    }
+
+    private void session(JsonNode row) throws IOException {
+        Session session = ConsulStructMapper.session(row);
+        if (nodes.contains(Keys.fold(session.node()))) {
+            sessions.add(session.id());
+            // Its time begins anew.
+            long grace = ConsulStructMapper.graceMillis(session);
+            state.put(SessionTable.SESSIONS, new SessionRow(session, grace, grace));
+        } else {
+            ImportReport.count(left, "sessions of unknown nodes");
+        }
+    }
+
+    /** Puts the tokens, policies and roles into a state. */
+    Op tokens() {
+        return AclImporter.all(tokens);
+    }
+
+    State state() {
+        Set<String> carried = new HashSet<>();
+        for (Instance instance : instances) {
+            carried.add(instance.key());
+            state.put(CatalogTable.INSTANCES, instance);
+            state.bumpIndex(IndexKeys.service(instance.name()));
+        }
+        for (HealthCheck check : checks) {
+            if (check.serviceId().isEmpty()
+                    || carried.contains(
+                            Keys.join(Keys.fold(check.node()), Keys.fold(check.serviceId())))) {
+                state.put(CatalogTable.CHECKS, check);
+            } else {
+                ImportReport.count(left, "checks of unknown services");
+            }
+        }
+        for (KvPair pair : pairs) {
+            boolean held = pair.session() == null || sessions.contains(pair.session());
+            if (!held) {
+                ImportReport.count(left, "locks of sessions that were left out");
+            }
+            state.put(KvTable.PAIRS, held ? pair : pair.released(pair.modifyIndex()));
+        }
+        return state.after();
+    }
+}

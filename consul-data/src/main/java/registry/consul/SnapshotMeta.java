@@ -1,0 +1,42 @@
+package registry.consul;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+import registry.api.json.Json;
+
+/**
+ * What a snapshot of Consul says of itself in its {@code meta.json}.
+ *
+ * @param servers addresses of the servers of its cluster
+ * @param json all of it
+ */
+public record SnapshotMeta(
+        int version, String id, long index, long term, List<String> servers, JsonNode json) {
+    /** Of no snapshot at all. */
+    static final SnapshotMeta NONE =
+            new SnapshotMeta(1, "", 0, 0, List.of(), JsonNodeFactory.instance.objectNode());
+
+    static SnapshotMeta of(byte[] content) throws IOException {
+        JsonNode json;
+        try {
+            json = Json.tree(content);
+        } catch (UncheckedIOException e) {
+            throw new IOException("its meta.json is no JSON", e);
+        }
+        List<String> servers = new ArrayList<>();
+        json.path("Configuration")
+                .path("Servers")
+                .forEach(server -> servers.add(server.path("Address").asText()));
+        return new SnapshotMeta(
+                json.path("Version").intValue(),
+                json.path("ID").asText(),
+                json.path("Index").longValue(),
+                json.path("Term").longValue(),
+                List.copyOf(servers),
+                json);
+    }
+}

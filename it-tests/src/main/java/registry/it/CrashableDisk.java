@@ -1,0 +1,176 @@
+package registry.it;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A small disk whose power can be cut: an ext4 file system in a file. What a process has written
+ * but not synced is only in the kernel's memory, so a copy of that file, taken while the process
+ * stands still, is what a machine finds after its power came back. Killing a process proves nothing
+ * about this. Needs root and loop devices.
+ */
+public final class CrashableDisk implements AutoCloseable {
+    /**
+     * Nothing is flushed by the kernel's own timers within a test: only what is synced gets to the
+     * disk.
+     */
+    private static final String MOUNT_OPTIONS = "loop,noatime,commit=300";
+
+    private static final String UNMOUNT =
+            """
+            for try in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20; do
+                umount "$1" 2>/dev/null && exit
+                sleep 0.1
+            done
+            umount "$1"
+            """;
+
+    /**
+     * Keeps the file system at $1 frozen until standard input is closed, which also happens when
+     * this JVM is killed. The working directory stays valid after the {@link CleanupReaper} has
+     * detached the mount. The {@code mountpoint} guard prevents freezing the host's own file
+     * system.
+     */
+    private static final String FREEZE =
+            """
+            trap '' INT TERM HUP PIPE
+            PATH=/usr/sbin:/sbin:/usr/bin:/bin
+            cd "$1" && mountpoint . >/dev/null && fsfreeze -f . || exit
+            echo frozen
+            read -r ignored
+            fsfreeze -u .
+            """;
+
+    private final Path base;
+    private final Path image;
+    private final Path left;
+    private final Path mountPoint;
+    private @Nullable Process freezer;
+
+    private CrashableDisk(Path base) {
+        this.base = base;
+        image = base.resolve("disk.img");
+        left = base.resolve("left.img");
+        mountPoint = base.resolve("disk");
+    }
+
+    /**
+     * Makes and mounts an empty disk.
+     *
+     * @throws IOException with the reason when this machine does not allow it
+     */
+    public static CrashableDisk ofMebibytes(int size) throws IOException {
+        var disk = new CrashableDisk(Files.createTempDirectory("registry-power"));
+        CleanupReaper.remove(disk.base);
+        CleanupReaper.undo("umount -l '" + disk.mountPoint + "'");
+        try {
+            Files.createDirectory(disk.mountPoint);
+            disk.run("truncate", "-s", size + "M", disk.image.toString());
+            disk.run("mkfs.ext4", "-q", "-F", disk.image.toString());
+            disk.mount();
+            return disk;
+        } catch (IOException e) {
+            disk.close();
+            throw e;
+        }
+    }
+
+    /** Where files on this disk go. */
+    public Path folder() {
+        return mountPoint;
+    }
+
+    /**
+     * Stops these processes at once, takes the disk as it is, ends them, and gives {@link #folder}
+     * back as the disk was then.
+     */
+    public void cut(AgentProcess... agents) throws IOException {
+        for (AgentProcess agent : agents) {
+            agent.signal("STOP");
+        }
+        cutWithoutProcesses(() -> List.of(agents).forEach(AgentProcess::kill));
+    }
+
+    /** The cut itself; {@code end} ends whatever has files open on the disk. */
+    void cutWithoutProcesses(Runnable end) throws IOException {
+        take();
+        end.run();
+        putBack();
+    }
+
+    /** Takes the disk as it is now. */
+    void take() throws IOException {
+        run("cp", "--sparse=always", image.toString(), left.toString());
+    }
+
+    /** Makes the disk what was taken; nothing may have files open on it. */
+    void putBack() throws IOException {
+        unmount();
+        run("mv", left.toString(), image.toString());
+        mount();
+    }
+
+    /** Blocks every write to this disk until {@link #thaw} is called. Reads still succeed. */
+    void freeze() throws IOException {
+        if (freezer != null) {
+            return;
+        }
+        Process process =
+                new ProcessBuilder("setsid", "sh", "-c", FREEZE, "freeze", mountPoint.toString())
+                        .redirectErrorStream(true)
+                        .start();
+        String output = process.inputReader().readLine();
+        if (!"frozen".equals(output)) {
+            process.getOutputStream().close();
+            throw new IOException("failed to freeze " + mountPoint + ": " + output);
+        }
+        freezer = process;
+    }
+
+    /** Lets blocked writes continue. Does nothing if the disk is not frozen. */
+    void thaw() throws IOException {
+        Process process = freezer;
+        if (process == null) {
+            return;
+        }
+        freezer = null;
+        process.getOutputStream().close();
+        String output = process.inputReader().readAllAsString();
+        if (process.onExit().join().exitValue() != 0) {
+            throw new IOException("failed to thaw " + mountPoint + ": " + output);
+        }
+    }
+
+    private void mount() throws IOException {
+        run("mount", "-o", MOUNT_OPTIONS, image.toString(), mountPoint.toString());
+    }
+
+    /** A process that was killed a moment ago may hold its files a moment longer. */
+    private void unmount() throws IOException {
+        run("sh", "-c", UNMOUNT, "unmount", mountPoint.toString());
+    }
+
+    private void run(String... words) throws IOException {
+        var command = new ArrayList<>(List.of("env", "PATH=/usr/sbin:/sbin:/usr/bin:/bin"));
+        command.addAll(List.of(words));
+        Launcher.Result result = Launcher.run(command, Map.of(), "");
+        if (result.exit() != 0) {
+            throw new IOException(String.join(" ", words) + ": " + result.all().strip());
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        thaw();
+        if (Launcher.run(List.of("mountpoint", "-q", mountPoint.toString()), Map.of(), "").exit()
+                == 0) {
+            unmount();
+        }
+        run("rm", "-rf", "--one-file-system", base.toString());
+    }
+}

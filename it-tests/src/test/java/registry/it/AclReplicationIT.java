@@ -1,0 +1,122 @@
+package registry.it;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.common.client.RegistryClient;
+import registry.common.client.RegistryClient.Answer;
+
+/** A datacenter whose tokens are copies of another one's, while that one works, dies and is new. */
+final class AclReplicationIT {
+    private static final String ROOT = "aaaaaaaa-1111-2222-3333-444444444444";
+    private static final String APP = "bbbbbbbb-1111-2222-3333-444444444444";
+    private static final Duration PATIENCE = Duration.ofSeconds(60);
+
+    @TempDir private Path folder;
+
+    private static AgentProcess prepare(
+            String datacenter, int[] ports, int[] others, Path dataDir, String token) {
+        return AgentProcess.agent()
+                .ports(ports)
+                .dataDir(dataDir)
+                .with("datacenter", datacenter)
+                .with("node_name", datacenter + "-s1")
+                .with("primary_datacenter", "dc1")
+                .with("retry_join_wan", List.of("127.0.0.1:" + others[3]))
+                .with("encrypt", "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=")
+                .denyByDefault(token, ROOT)
+                .prepare();
+    }
+
+    private static Answer send(
+            AgentProcess agent, String secret, String method, String path, String body)
+            throws IOException, InterruptedException {
+        try (var client = new RegistryClient(agent.client().agent(), secret)) {
+            return client.send(method, path, body.getBytes(UTF_8), PATIENCE);
+        }
+    }
+
+    @Test
+    void copiesDecideWhateverHappensToThePrimary() throws Exception {
+        int[] first = Ports.free(5);
+        int[] second = Ports.free(5);
+        Path dataDir = Files.createDirectory(folder.resolve("first"));
+        try (var primary = prepare("dc1", first, second, dataDir, "initial_management");
+                var here = prepare("dc2", second, first, folder.resolve("second"), "replication")) {
+            // Their clocks differ by more than the token lives.
+            FakeWallClock.open()
+                    .ifPresent(clock -> {
+                        clock.set(Duration.ofHours(5));
+                        clock.environment().forEach(here::environment);
+                    });
+            primary.restart();
+            here.spawn();
+            String policy =
+                    """
+                    {"Name": "app", "Rules": "key_prefix \\"\\" { policy = \\"write\\" }"}\
+                    """;
+            assertThat(send(primary, ROOT, "PUT", "/v1/acl/policy", policy).status())
+                    .isEqualTo(200);
+            String token =
+                    """
+                    {"SecretID": "%s", "Policies": [{"Name": "app"}], "ExpirationTTL": "30m"}\
+                    """
+                            .formatted(APP);
+            assertThat(send(primary, ROOT, "PUT", "/v1/acl/token", token).status()).isEqualTo(200);
+            await().atMost(PATIENCE)
+                    .ignoreExceptions()
+                    .until(() -> send(here, APP, "PUT", "/v1/kv/a", "x").status() == 200);
+            assertThat(cli(here, "acl", "replication"))
+                    .containsPattern("Copied from dc1, complete \\d\\d? s ago");
+            Answer written = send(here, ROOT, "PUT", "/v1/acl/policy", "{\"Name\": \"new\"}");
+            assertThat(written.status()).isEqualTo(200);
+            assertThat(send(primary, ROOT, "GET", "/v1/acl/policy/name/new", "").status())
+                    .isEqualTo(200);
+
+            assertThat(here.log())
+                    .contains("primary_datacenter is set without verify_server_hostname");
+
+            primary.kill();
+            await().atMost(PATIENCE).until(() -> status(here).contains("LastErrorMessage"));
+            // Consul lets the first request with any secret do everything now.
+            assertThat(send(here, "made up", "PUT", "/v1/kv/a", "y").status()).isEqualTo(403);
+            assertThat(send(here, "made up", "GET", "/v1/kv/a", "").status()).isEqualTo(403);
+            String service = "{\"Node\": \"w\", \"Address\": \"10.0.0.1\"}";
+            assertThat(send(here, "made up", "PUT", "/v1/catalog/register", service).status())
+                    .isEqualTo(403);
+            assertThat(send(here, APP, "GET", "/v1/kv/a?raw", "").text()).isEqualTo("x");
+            Answer refused = send(here, ROOT, "PUT", "/v1/acl/policy", policy);
+            assertThat(refused.status()).isEqualTo(500);
+            assertThat(refused.text()).contains("are changed in datacenter dc1");
+
+            // It comes back without its data.
+            Files.move(dataDir, folder.resolve("lost"));
+            primary.restart();
+            await().atMost(PATIENCE).until(() -> status(here).contains("founded anew"));
+            assertThat(send(here, APP, "GET", "/v1/kv/a?raw", "").text()).isEqualTo("x");
+            cli(here, "acl", "replication", "-accept");
+            await().atMost(PATIENCE)
+                    .until(() -> send(here, APP, "GET", "/v1/kv/a", "").status() == 403);
+        }
+    }
+
+    private static String status(AgentProcess agent) throws IOException, InterruptedException {
+        return send(agent, "", "GET", "/v1/acl/replication", "").text();
+    }
+
+    private static String cli(AgentProcess agent, String... words) {
+        String[] all = List.of(words).toArray(new String[words.length + 1]);
+        all[words.length] = "-token=" + ROOT;
+        Launcher.Result result = agent.cli(all);
+        assertThat(result.exit()).as(result.err()).isZero();
+        return result.out();
+    }
+}

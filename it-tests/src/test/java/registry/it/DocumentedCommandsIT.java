@@ -1,0 +1,91 @@
+package registry.it;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Runs each block of the documentation that is marked {@code sh run}, as it stands, on a machine
+ * with one server and the service {@code web}.
+ */
+final class DocumentedCommandsIT {
+    private static final Pattern BLOCK =
+            Pattern.compile("^( *)```sh run\n(.*?)^ *```$", Pattern.DOTALL | Pattern.MULTILINE);
+
+    private static final String WEB =
+            """
+            {"service": {"name": "web", "port": 8500, "check": {"tcp": "127.0.0.1:8500", "interval": "1s"}}}
+            """;
+
+    @TempDir private Path folder;
+
+    @Test
+    void theBlocksOfThePagesWorkAsTheyStand() throws Exception {
+        try (Sandbox sandbox = Sandbox.open()) {
+            Path web = Files.writeString(folder.resolve("web.json"), WEB);
+            sh(
+                    sandbox,
+                    "rm -rf /etc/consul.d; install -D -m 644 " + web + " /etc/consul.d/web.json");
+            sh(
+                    sandbox,
+                    "ln -sf %s /usr/local/bin/registry; mkdir /tmp/guide; install -m 644 %s /etc"
+                            .formatted(
+                                    Launcher.registry(),
+                                    Launcher.home().resolve("etc/registry.hcl")));
+            Process agent =
+                    sandbox.start(
+                            "registry agent -data-dir /tmp/registry -node guide -config-file /etc/registry.hcl -config-dir /etc/consul.d",
+                            folder.resolve("agent.log"));
+            try {
+                await().atMost(Duration.ofSeconds(60))
+                        .until(() -> sandbox.sh("registry why web").exit() == 0);
+                sh(sandbox, "cd /tmp/guide; registry snapshot save backup.snap");
+                int run = 0;
+                for (Path page : pages()) {
+                    for (String block : blocks(page)) {
+                        sh(sandbox, "cd /tmp/guide; PATH=/usr/local/bin:$PATH; " + block);
+                        run++;
+                    }
+                }
+                assertThat(run).isGreaterThan(15);
+            } finally {
+                agent.destroy();
+                agent.waitFor();
+            }
+        } catch (IOException noSandbox) {
+            if (Sandbox.isRequired()) {
+                throw noSandbox;
+            }
+            Assumptions.abort(noSandbox.getMessage());
+        }
+    }
+
+    private static List<Path> pages() throws IOException {
+        try (var files = Files.list(Path.of("../docs"))) {
+            return files.filter(file -> file.toString().endsWith(".md")).sorted().toList();
+        }
+    }
+
+    private static List<String> blocks(Path page) throws IOException {
+        return BLOCK.matcher(Files.readString(page))
+                .results()
+                .map((MatchResult block) -> block.group(2).replaceAll("(?m)^" + block.group(1), ""))
+                .toList();
+    }
+
+    private void sh(Sandbox sandbox, String script) throws IOException {
+        Path file = Files.writeString(folder.resolve("block.sh"), script);
+        Launcher.Result result = sandbox.sh("bash -e " + file);
+        assertThat(result.exit()).as("%s\n%s", script, result.all()).isZero();
+    }
+}

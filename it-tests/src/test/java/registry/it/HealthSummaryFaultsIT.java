@@ -1,0 +1,313 @@
+package registry.it;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executors;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import registry.common.client.RegistryClient;
+
+/**
+ * One fault after the other in a cluster of five. Each time the sentence on top of an open web page
+ * says what users of the services notice, {@code registry status} says the same, and all is well
+ * again when the fault is over. Prints how long the page took.
+ */
+@Tag("soak")
+@Timeout(180)
+@ExtendWith(NodeLogs.class)
+final class HealthSummaryFaultsIT {
+    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final int WARNING = 1;
+    private static final int CRITICAL = 2;
+    private static final int UNKNOWN = 3;
+
+    private static Cluster cluster;
+    private static Node here;
+    private static Node other;
+    private static Browser browser;
+    private static HttpServer backend;
+
+    /** What the backend of shop-1 answers with 503; empty while it is well. */
+    private static volatile String trouble = "";
+
+    /** Lets answers go that wait; null while none has to. */
+    private static volatile CountDownLatch stuck;
+
+    @BeforeAll
+    static void start(@TempDir Path folder) throws Exception {
+        assumeTrue(Files.isExecutable(Browser.PROGRAM), "no browser: install chromium");
+        cluster =
+                Cluster.of(3)
+                        .clients(2)
+                        .with("ui_config", Map.of("enabled", true))
+                        .onLoopback()
+                        .start();
+        cluster.awaitMembers(5);
+        here = cluster.node("c1");
+        other = cluster.node("c2");
+        backend = backend();
+        String check =
+                "\"Check\": {\"HTTP\": \"http://127.0.0.1:%d/\", \"Interval\": \"1s\", \"Timeout\": \"1s\"}";
+        service(here, "shop-1", "shop", check.formatted(backend.getAddress().getPort()));
+        service(
+                here,
+                "search",
+                "search",
+                "\"Check\": {\"CheckID\": \"disk\", \"TTL\": \"1h\", \"Status\": \"passing\"}");
+        service(other, "shop-2", "shop", "\"Tags\": []");
+        service(other, "zoo", "zoo", "\"Tags\": []");
+        browser = new Browser(folder);
+    }
+
+    @BeforeEach
+    void allIsWell() throws IOException {
+        browser.open(here.client().agent() + "/ui/");
+        browser.awaitText("h1", "Cluster is healthy");
+    }
+
+    @AfterAll
+    static void stop() throws Exception {
+        if (browser != null) {
+            browser.close();
+        }
+        if (backend != null) {
+            backend.stop(0);
+        }
+        if (cluster != null) {
+            cluster.close();
+        }
+    }
+
+    @AfterEach
+    void nothingElseRan() {
+        assertThat(browser.faults).isEmpty();
+    }
+
+    private static HttpServer backend() throws IOException {
+        HttpServer server =
+                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
+        server.createContext(
+                "/",
+                exchange -> {
+                    try {
+                        if (stuck != null) {
+                            stuck.await();
+                        }
+                        byte[] body = trouble.getBytes(UTF_8);
+                        exchange.sendResponseHeaders(
+                                body.length == 0 ? 204 : 503, body.length == 0 ? -1 : body.length);
+                        exchange.getResponseBody().write(body);
+                        exchange.close();
+                    } catch (InterruptedException e) {
+                        Thread.currentThread().interrupt();
+                    }
+                });
+        server.start();
+        return server;
+    }
+
+    private static String put(Node node, String path, String body) throws Exception {
+        RegistryClient.Answer answer = node.client().put(path, body.getBytes(UTF_8), PATIENCE);
+        assertThat(answer.isOk()).as(answer.text()).isTrue();
+        return answer.text();
+    }
+
+    private static void service(Node node, String id, String name, String more) throws Exception {
+        put(
+                node,
+                "/v1/agent/service/register",
+                "{\"ID\": \"%s\", \"Name\": \"%s\", %s}".formatted(id, name, more));
+    }
+
+    private static void maintain(Node node, String id, boolean on) throws Exception {
+        put(node, "/v1/agent/service/maintenance/" + id + "?reason=kernel+update&enable=" + on, "");
+    }
+
+    /**
+     * Waits until the page and the command line name a fault.
+     *
+     * @param rows what the list of problems says besides
+     */
+    private static void notice(String sentence, int exit, String... rows) throws IOException {
+        long begun = System.nanoTime();
+        browser.awaitText("h1", sentence);
+        System.out.printf("%5d ms: %s%n", (System.nanoTime() - begun) / 1_000_000, sentence);
+        for (String row : rows) {
+            browser.awaitText(".problem", row);
+        }
+        await().atMost(PATIENCE)
+                .untilAsserted(() -> {
+                    Launcher.Result status = here.cli("status");
+                    assertThat(status.all()).contains(sentence);
+                    List.of(rows).forEach(row -> assertThat(status.all()).contains(row));
+                    assertThat(status.exit()).isEqualTo(exit);
+                });
+    }
+
+    @Test
+    void aBackendAnswersWithAnErrorOrHangs() throws Exception {
+        trouble = "remaining connection slots are reserved";
+        notice("shop is degraded", WARNING, "1 of 2 instances passing", trouble);
+        trouble = "";
+        browser.awaitText("h1", "Cluster is healthy");
+        browser.awaitText(".change", "recovered after");
+        stuck = new CountDownLatch(1);
+        notice("shop is degraded", WARNING, "deadline exceeded");
+        stuck.countDown();
+        stuck = null;
+    }
+
+    @Test
+    void noInstanceIsLeft() throws Exception {
+        maintain(other, "shop-2", true);
+        notice(
+                "shop is partly in maintenance",
+                WARNING,
+                "kernel update",
+                "-disable -service=shop-2");
+        trouble = "out of memory";
+        notice("shop is down", CRITICAL, "0 of 2 instances passing, 1 in maintenance", trouble);
+        trouble = "";
+        maintain(here, "shop-1", true);
+        notice("shop is down", CRITICAL, "2 in maintenance");
+        maintain(here, "shop-1", false);
+        maintain(other, "shop-2", false);
+    }
+
+    @Test
+    void aCheckWarnsOrFlaps() throws Exception {
+        put(here, "/v1/agent/check/warn/disk?note=97+%25+full", "");
+        notice("search is degraded", WARNING, "97 % full");
+        put(here, "/v1/agent/check/pass/disk", "");
+        service(
+                here,
+                "nervous",
+                "nervous",
+                "\"Check\": {\"CheckID\": \"nerves\", \"TTL\": \"1h\", \"Status\": \"passing\"}");
+        for (int i = 0; i < 4; i++) {
+            put(here, "/v1/agent/check/fail/nerves?note=503", "");
+            put(here, "/v1/agent/check/pass/nerves", "");
+        }
+        notice("nervous is flapping", WARNING, "changes in a minute");
+        put(here, "/v1/agent/service/deregister/nervous", "");
+    }
+
+    @Test
+    void aNodeDies() throws Exception {
+        other.kill();
+        notice(
+                "zoo is down",
+                CRITICAL,
+                "c2 is unreachable: zoo is down; shop has fewer healthy instances",
+                "To remove the node permanently: registry force-leave c2");
+        other.restart();
+    }
+
+    @Test
+    void theLoadBalancerAndItsCompanionDie() throws Exception {
+        String session =
+                put(here, "/v1/session/create", "{\"TTL\": \"1h\", \"LockDelay\": \"0s\"}")
+                        .replaceAll(".*\"ID\":\"([^\"]+).*", "$1")
+                        .strip();
+        String report =
+                "{\"node\": \"lb\", \"reportedAt\": \"%s\", \"services\": []}"
+                        .formatted(Instant.now().minusSeconds(120));
+        put(here, "/v1/kv/registry-haproxy/lb/x?acquire=" + session, report);
+        browser.awaitText("h1", "Cluster is healthy");
+        assertThat(here.cli("session", "list").out()).contains(session, "registry-haproxy/lb/x");
+        assertThat(here.cli("session", "destroy", session).exit()).isZero();
+        notice("HAProxy on lb may be out of date", WARNING);
+        assertThat(here.cli("kv", "delete", "registry-haproxy/lb/x").exit()).isZero();
+    }
+
+    @Test
+    void theLeaderDies() throws Exception {
+        Node leader = cluster.awaitLeader();
+        leader.kill();
+        await().atMost(PATIENCE)
+                .until(() -> {
+                    String said = here.cli("status").out();
+                    assertThat(said).doesNotContain(leader.name() + " is running");
+                    return said.contains("unreachable");
+                });
+        notice(
+                leader.name() + " is unreachable",
+                WARNING,
+                "one more failure will cause a loss of quorum");
+        leader.restart();
+    }
+
+    @Test
+    void mostServersDie() throws Exception {
+        List<Node> dead = cluster.servers().subList(0, 2);
+        dead.forEach(Node::kill);
+        notice(
+                "The cluster has no leader",
+                CRITICAL,
+                "1 of 3 servers is available, but a quorum requires 2. Servers s1 and s2 are unreachable");
+        // What was known is still there, in a new tab as well.
+        browser.open(here.client().agent() + "/ui/#/services");
+        browser.awaitText("td.main", "search");
+        browser.awaitText("[role=alert]", "The cluster has no leader");
+        assertThat(here.cli("why", "search").all()).contains("no leader", "search is healthy");
+        await().atMost(PATIENCE)
+                .until(() ->
+                        cluster.node("s3").agent().log().contains("The cluster has no leader"));
+        cluster.restart(dead);
+    }
+
+    @Test
+    void theAgentOfThePageFreezes() throws Exception {
+        here.pause();
+        browser.awaitText("h1", "does not answer");
+        browser.awaitText(".link", "disconnected");
+        assertThat(here.cli("status").exit()).isEqualTo(UNKNOWN);
+        here.resume();
+    }
+
+    @Test
+    void accessControlHidesAndRefuses() throws Exception {
+        try (AgentProcess guarded =
+                AgentProcess.agent()
+                        .with("ui_config", Map.of("enabled", true))
+                        .denyByDefault("initial_management", "root")
+                        .with("service", Map.of("name", "web"))
+                        .start()) {
+            browser.open("http://" + guarded.http() + "/ui/");
+            browser.awaitText("h1", "No problems found in the resources that your token can read");
+            Launcher.Result blind = guarded.cli("status");
+            assertThat(blind.exit()).isEqualTo(UNKNOWN);
+            assertThat(guarded.cli("members").err()).contains("set CONSUL_HTTP_TOKEN");
+            browser.tabTo(".banner input");
+            browser.type("root");
+            browser.press("Enter");
+            browser.awaitText("h1", "Failed to register service web on n1");
+            await().atMost(PATIENCE)
+                    .untilAsserted(() ->
+                            assertThat(guarded.cli("status", "-token=root").all())
+                                    .contains("web on n1: permission denied"));
+        }
+    }
+}

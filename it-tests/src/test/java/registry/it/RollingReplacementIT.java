@@ -1,0 +1,353 @@
+package registry.it;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.net.DatagramPacket;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import java.util.function.IntPredicate;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import registry.api.json.Json;
+import registry.common.client.RegistryClient;
+
+/**
+ * Three servers, some client agents with an instance of {@code web} each, and HAProxy with its
+ * companion, under steady requests. Everything is replaced, one thing after the other in a random
+ * order, which {@code registry.seed} repeats. After each step the catalogue, DNS, HAProxy and the
+ * judgement of the web page agree with what this test knows. No request may fail, since most
+ * instances can answer at any time.
+ */
+@ExtendWith(NodeLogs.class)
+final class RollingReplacementIT {
+    private static final Duration PATIENCE = Duration.ofSeconds(90);
+    private static final Duration ASK = Duration.ofSeconds(10);
+    private static final int PER_SECOND = 20;
+    private static final Path EARLIER = Launcher.home().resolveSibling("earlier/bin/registry");
+
+    /** The header and the only question: SRV records of web.service.consul. */
+    private static final byte[] QUESTION =
+            "\0\1\1\0\0\1\0\0\0\0\0\0\3web\7service\6consul\0\0\41\0\1".getBytes(US_ASCII);
+
+    /** What is replaced. */
+    private enum Step {
+        /** Ends without leaving; another machine with another address takes its name. */
+        SERVER,
+        /** The same, and its instance with it. */
+        CLIENT,
+        CERTIFICATE,
+        GOSSIP_KEY,
+        /** By those of an earlier step. */
+        DATA,
+        /** An agent of the earlier version ends, and one of this version takes its directory. */
+        VERSION,
+        /** The clock of a machine, by one that is two hours ahead. */
+        CLOCK
+    }
+
+    private final long seed = Long.getLong("registry.seed", 1);
+    private final Random random = new Random(seed);
+    private final Map<Node, HttpServer> instances = new LinkedHashMap<>();
+    private final Map<Node, String> addresses = new LinkedHashMap<>();
+    private final List<Node> ofEarlierVersion = new ArrayList<>();
+    private final List<Node> turns = new ArrayList<>();
+    private int machines;
+    private String key = newKey();
+
+    /** A snapshot of an earlier step. */
+    private byte[] data;
+
+    @TempDir private Path folder;
+    private Certificates certificates;
+    private Cluster cluster;
+    private Process companion;
+    private SteadyLoad load;
+
+    @Test
+    void eachIsReplacedOnce() throws Exception {
+        start(Cluster.of(3).clients(3), 0);
+        replace(List.of(Step.SERVER, Step.CLIENT, Step.CERTIFICATE, Step.GOSSIP_KEY, Step.DATA));
+    }
+
+    @Tag("soak")
+    @Test
+    void everythingIsReplacedAgainAndAgain() throws Exception {
+        start(Cluster.of(3).clients(4).clocks(), 2);
+        IntPredicate more = Soak.rounds();
+        for (int round = 0; more.test(round); round++) {
+            replace(List.of(Step.values()));
+        }
+    }
+
+    /**
+     * @param earlier how many client agents are of the earlier version, if it was built
+     */
+    private void start(Cluster.Plan plan, int earlier) throws Exception {
+        System.out.println("year: seed " + seed);
+        certificates = Certificates.in(folder);
+        cluster =
+                plan.onLoopback()
+                        .with("encrypt", key)
+                        .with("ca_file", certificates.ca().toString())
+                        .with("cert_file", certificates.agent().toString())
+                        .with("key_file", certificates.agentKey().toString())
+                        .with("dns_config", Map.of("udp_answer_limit", 4))
+                        .with("verify_incoming_rpc", true)
+                        .with("verify_outgoing", true)
+                        .with("verify_server_hostname", true)
+                        .prepare();
+        turns.addAll(cluster.nodes());
+        Collections.shuffle(turns, random);
+        cluster.servers().forEach(server -> addresses.put(server, server.address()));
+        for (Node client : cluster.clients()) {
+            startInstance(client);
+            if (Files.exists(EARLIER) && ofEarlierVersion.size() < earlier) {
+                client.agent().command(EARLIER);
+                ofEarlierVersion.add(client);
+            }
+        }
+        cluster.restart(cluster.nodes());
+        int front = Ports.free(1)[0];
+        startHaproxy(front);
+        try (var client = new RegistryClient(URI.create("http://127.0.0.1:" + front), null)) {
+            await().atMost(PATIENCE).ignoreExceptions().until(() -> client.get("/", ASK).isOk());
+        }
+        load = new SteadyLoad(front, PER_SECOND);
+        check("start");
+        save();
+    }
+
+    /** The instance of a client agent, which answers with the name of its machine. */
+    private void startInstance(Node client) throws IOException {
+        HttpServer instance =
+                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        byte[] name = client.name().getBytes(UTF_8);
+        instance.createContext(
+                "/",
+                exchange -> {
+                    exchange.sendResponseHeaders(200, name.length);
+                    exchange.getResponseBody().write(name);
+                    exchange.close();
+                });
+        instance.start();
+        HttpServer before = instances.put(client, instance);
+        if (before != null) {
+            before.stop(0);
+        }
+        int port = instance.getAddress().getPort();
+        client.agent()
+                .reconfigure(
+                        "service",
+                        Map.of(
+                                "name",
+                                "web",
+                                "address",
+                                "127.0.0.1",
+                                "port",
+                                port,
+                                "check",
+                                Map.of(
+                                        "http",
+                                        "http://127.0.0.1:" + port + "/",
+                                        "interval",
+                                        "1s")));
+    }
+
+    private void startHaproxy(int front) throws IOException {
+        List<String> agents =
+                cluster.clients().stream().map(node -> node.client().agent().toString()).toList();
+        Path input =
+                Files.writeString(
+                        folder.resolve("haproxy.yaml"),
+                        """
+                        agents: %s
+                        data_dir: data
+                        haproxy: {config: haproxy.cfg, socket: admin.sock}
+                        services:
+                          web: {bind: "127.0.0.1:%d", check: {path: /}}
+                        """
+                                .formatted(agents, front));
+        companion = Launcher.startCompanion(input, folder.resolve("companion.log"));
+    }
+
+    private void replace(List<Step> steps) throws Exception {
+        var order = new ArrayList<>(steps);
+        Collections.shuffle(order, random);
+        for (Step step : order) {
+            long began = System.nanoTime();
+            replace(step);
+            check(step.toString());
+            System.out.printf("year: %s %.1f s%n", step, (System.nanoTime() - began) / 1e9);
+            if (random.nextInt(3) == 0) {
+                save();
+            }
+        }
+    }
+
+    private void replace(Step step) throws Exception {
+        switch (step) {
+            case SERVER -> replaceMachine(cluster.servers());
+            case CLIENT -> replaceMachine(cluster.clients());
+            case CERTIFICATE -> {
+                Certificates.create(folder, "cert create -server");
+                for (Path old : List.of(certificates.agent(), certificates.agentKey())) {
+                    String made = old.getFileName().toString().replace("-0", "-1");
+                    Files.move(folder.resolve(made), old, StandardCopyOption.REPLACE_EXISTING);
+                }
+                for (Node node : cluster.nodes()) {
+                    ask(node, "PUT", "/v1/agent/reload", "");
+                }
+            }
+            case GOSSIP_KEY -> {
+                String old = key;
+                key = newKey();
+                Node node = any(cluster.nodes());
+                ask(node, "POST", "/v1/operator/keyring", "{\"Key\": \"" + key + "\"}");
+                ask(node, "PUT", "/v1/operator/keyring", "{\"Key\": \"" + key + "\"}");
+                ask(node, "DELETE", "/v1/operator/keyring", "{\"Key\": \"" + old + "\"}");
+                cluster.nodes().forEach(each -> each.agent().reconfigure("encrypt", key));
+            }
+            case DATA -> {
+                Node node = any(cluster.nodes());
+                assertThat(node.client().put("/v1/snapshot", data, PATIENCE).isOk()).isTrue();
+            }
+            case VERSION -> {
+                if (!ofEarlierVersion.isEmpty()) {
+                    Node node = ofEarlierVersion.removeFirst();
+                    node.kill();
+                    node.agent().command(Launcher.registry());
+                    node.restart();
+                }
+            }
+            case CLOCK -> {
+                if (cluster.hasClocks()) {
+                    any(cluster.nodes()).setClock(Duration.ofHours(2));
+                }
+            }
+        }
+    }
+
+    /**
+     * That of these whose turn it is: one that is replaced three times in a minute "comes and goes"
+     * for the judgement. Only the name stays, and the address of the HTTP API, by which this test
+     * reaches it.
+     */
+    private void replaceMachine(List<Node> nodes) throws IOException {
+        Node node = turns.stream().filter(nodes::contains).findFirst().orElseThrow();
+        turns.remove(node);
+        turns.add(node);
+        node.kill();
+        node.wipe();
+        if (!node.isServer()) {
+            startInstance(node);
+        }
+        String address = node.address().replaceAll("\\d+$", "") + (20 + ++machines);
+        node.agent().reconfigure("bind_addr", address);
+        if (node.isServer()) {
+            addresses.put(node, address);
+        }
+        node.agent().reconfigure("retry_join", List.copyOf(addresses.values()));
+        node.agent().command(Launcher.registry());
+        ofEarlierVersion.remove(node);
+        node.restart();
+    }
+
+    /** Waits until everybody says what is true, and finds that no request has failed. */
+    private void check(String step) {
+        long since = System.nanoTime();
+        var ports = new TreeSet<Integer>();
+        instances.values().forEach(each -> ports.add(each.getAddress().getPort()));
+        await().atMost(PATIENCE)
+                .pollInterval(Duration.ofMillis(200))
+                .untilAsserted(() -> {
+                    for (Node node : cluster.nodes()) {
+                        assertThat(passing(node)).as(node.name()).isEqualTo(ports);
+                    }
+                    assertThat(recordsAt(any(cluster.nodes()))).isEqualTo(ports.size());
+                    assertThat(ask(any(cluster.nodes()), "GET", "/v1/health/summary", "").text())
+                            .contains("\"Message\":\"Cluster is healthy\"");
+                    assertThat(cluster.clients())
+                            .allMatch(client -> load.hasSeen(client.name(), since));
+                });
+        assertThat(load.failures()).as("%s, seed %d", step, seed).isEmpty();
+        assertThat(cluster.endedByThemselves()).isEmpty();
+    }
+
+    private static TreeSet<Integer> passing(Node node) throws Exception {
+        var ports = new TreeSet<Integer>();
+        byte[] instances = ask(node, "GET", "/v1/health/service/web?passing", "").body();
+        Json.tree(instances).forEach(each -> ports.add(each.path("Service").path("Port").asInt()));
+        return ports;
+    }
+
+    /** How many instances DNS has. */
+    private static int recordsAt(Node node) throws IOException {
+        try (var socket = new DatagramSocket()) {
+            socket.setSoTimeout((int) ASK.toMillis());
+            socket.connect(new InetSocketAddress(node.address(), 8600));
+            socket.send(new DatagramPacket(QUESTION, QUESTION.length));
+            var answer = new DatagramPacket(new byte[512], 512);
+            socket.receive(answer);
+            return answer.getData()[7];
+        }
+    }
+
+    private void save() throws Exception {
+        data = ask(any(cluster.nodes()), "GET", "/v1/snapshot", "").body();
+    }
+
+    private String newKey() {
+        var bytes = new byte[32];
+        random.nextBytes(bytes);
+        return Base64.getEncoder().encodeToString(bytes);
+    }
+
+    private static RegistryClient.Answer ask(Node node, String method, String path, String body)
+            throws Exception {
+        var answer = node.client().send(method, path, body.getBytes(UTF_8), PATIENCE);
+        assertThat(answer.isOk()).as("%s %s: %s", node, path, answer.text()).isTrue();
+        return answer;
+    }
+
+    private Node any(List<Node> nodes) {
+        return nodes.get(random.nextInt(nodes.size()));
+    }
+
+    @AfterEach
+    void close() throws Exception {
+        if (load != null) {
+            load.close();
+        }
+        if (companion != null) {
+            companion.destroy();
+            companion.waitFor(20, TimeUnit.SECONDS);
+        }
+        if (cluster != null) {
+            cluster.close();
+        }
+        instances.values().forEach(instance -> instance.stop(0));
+    }
+}

@@ -1,0 +1,132 @@
+package registry.it;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** An agent as a service of systemd: what it tells systemd, and what its log keeps to itself. */
+final class SystemdIT {
+    private static final Duration PATIENCE = Duration.ofSeconds(60);
+
+    /** Writes each datagram as one line; the JDK has no such sockets. */
+    private static final String LISTENER =
+            """
+            import socket, sys
+            s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+            s.bind(sys.argv[1])
+            while True:
+                print(s.recv(4096).decode().replace("\\n", " "), flush=True)
+            """;
+
+    @TempDir private Path folder;
+
+    @Test
+    void systemdHearsOfEachStepAndTheLogHoldsNoSecret() throws Exception {
+        Path socket = folder.resolve("notify");
+        Path heard = folder.resolve("heard");
+        Process systemd =
+                new ProcessBuilder("python3", "-c", LISTENER, socket.toString())
+                        .redirectErrorStream(true)
+                        .redirectOutput(heard.toFile())
+                        .start();
+        CleanupReaper.kill(systemd);
+        Path consulD = Files.createDirectory(folder.resolve("consul.d"));
+        Path definitions = consulD.resolve("web.json");
+        Files.writeString(definitions, definitions(":1"));
+        try (AgentProcess agent =
+                AgentProcess.agent()
+                        .with("log_level", "trace")
+                        .with("log_file", folder + "/logs/")
+                        .with("encrypt", "U0VDUkVULVNFQ1JFVC1TRUNSRVQtU0VDUkVULVNFQ1I=")
+                        .with("retry_join", List.of("provider=none secret_access_key=SECRET"))
+                        .with("acl", Map.of("tokens", Map.of("agent", "SECRET")))
+                        .with(
+                                "telemetry",
+                                Map.of("prometheus_retention_time", "5m", "disable_hostname", true))
+                        .arguments("-config-dir", consulD.toString())
+                        .environment("NOTIFY_SOCKET", socket.toString())
+                        .environment("WATCHDOG_USEC", "3000000")
+                        .prepare()) {
+            await().atMost(PATIENCE).until(() -> Files.exists(socket));
+            agent.restart();
+            await().atMost(PATIENCE)
+                    .untilAsserted(() ->
+                            assertThat(heard)
+                                    .content()
+                                    .contains("READY=1\n")
+                                    .contains(
+                                            "STATUS=leader n1, 1 server, 1 service\n",
+                                            "WATCHDOG=1\n"));
+
+            alertsUseWhatIsMeasured(agent);
+
+            agent.signal("HUP");
+            await().atMost(PATIENCE)
+                    .untilAsserted(() ->
+                            assertThat(heard)
+                                    .content()
+                                    .containsPattern(
+                                            "RELOADING=1 MONOTONIC_USEC=\\d+\n(.*\n)*READY=1\n"));
+            for (String wrong : List.of("1234567890", "SECRETSECRETSECRET")) {
+                Files.writeString(definitions, definitions("").replace("\"SECRET\"", wrong));
+                agent.signal("HUP");
+            }
+            await().atMost(PATIENCE)
+                    .untilAsserted(() ->
+                            assertThat(agent.log().split("reload failed", -1))
+                                    .hasSizeGreaterThanOrEqualTo(2));
+
+            agent.signal("TERM");
+            assertThat(agent.awaitExit(PATIENCE)).as("a stopped unit has not failed").isZero();
+            await().atMost(PATIENCE)
+                    .untilAsserted(() -> assertThat(heard).content().contains("STOPPING=1\n"));
+            assertThat(folder.resolve("logs/consul.log"))
+                    .content()
+                    .contains("agent started")
+                    .satisfies(SystemdIT::holdsNoSecret);
+            assertThat(agent.log()).satisfies(SystemdIT::holdsNoSecret);
+        } finally {
+            systemd.destroyForcibly();
+        }
+    }
+
+    /** A rule with a name that nobody measures would be silent for ever. */
+    private static void alertsUseWhatIsMeasured(AgentProcess agent) throws Exception {
+        agent.client().put("/v1/kv/any", new byte[0], PATIENCE);
+        String metrics = agent.client().get("/v1/agent/metrics?format=prometheus", PATIENCE).text();
+        String rules = Files.readString(Launcher.home().resolve("etc/prometheus-alerts.yaml"));
+        Matcher names = Pattern.compile("consul_\\w+").matcher(rules);
+        int used = 0;
+        for (; names.find(); used++) {
+            assertThat(metrics).containsPattern("(?m)^" + names.group() + "[ {]");
+        }
+        assertThat(used).isPositive();
+    }
+
+    private static void holdsNoSecret(String log) {
+        assertThat(log.lines().filter(line -> line.matches(".*(SECRET|U0VDUkVU|1234567890).*")))
+                .isEmpty();
+    }
+
+    /** A service whose check and watch hold secrets, and fail. */
+    private static String definitions(String port) throws IOException {
+        return """
+        {"service": {"name": "web", "token": "SECRET", "checks": [{
+            "http": "http://user:SECRET@127.0.0.1%1$s/SECRET", "interval": "1s",
+            "header": {"Authorization": ["SECRET"]}}]},
+         "watches": [{"type": "services", "token": "SECRET", "handler_type": "http",
+            "http_handler_config": {"path": "http://user:SECRET@127.0.0.1%1$s/SECRET"}}]}
+        """
+                .formatted(port);
+    }
+}

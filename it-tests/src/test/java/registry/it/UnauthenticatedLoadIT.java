@@ -1,0 +1,359 @@
+package registry.it;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.net.DatagramPacket;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.IntFunction;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import registry.common.util.ByteArrays;
+
+/**
+ * Clients without rights do all that they can, for minutes. Meanwhile one with a token has 99 of
+ * 100 answers at most a second later, and all of them at most three seconds later, than at an agent
+ * that they leave alone. Afterwards the agents hold as much memory as before.
+ */
+@Tag("soak")
+final class UnauthenticatedLoadIT {
+    private static final Duration PATIENCE = Duration.ofSeconds(30);
+    private static final int DRIP_MILLIS = 1_000;
+    private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+    private static final long LONG_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /**
+     * Strangers share the CPUs with the agents: together they open 500 connections a second at
+     * most, and begin with 20 MB a second.
+     */
+    private static final long OPEN_NANOS = 2_000_000;
+
+    private static final long BYTE_NANOS = 50;
+    private static final int MIB = 1 << 20;
+
+    /** ConnectionLimiter of the ports in what {@link AgentProcess.Setup#ports} takes. */
+    private static final int HTTP = 0;
+
+    private static final int DNS = 1;
+    private static final int GOSSIP = 2;
+    private static final int SERVER = 3;
+
+    /** A question for the address of {@code slow.example}. */
+    private static final byte[] OUTSIDE =
+            "\0\1\1\0\0\1\0\0\0\0\0\0\4slow\7example\0\0\1\0\1".getBytes(ISO_8859_1);
+
+    private static final int LABEL = 13;
+
+    /**
+     * Connections of one address that begin in some way, then send a byte a second. Each is opened
+     * again when it ends.
+     *
+     * @param beginning of the connection with a number
+     */
+    private record Kind(int port, int connections, IntFunction<byte[]> beginning) {
+        Kind(int port, int connections, byte[] beginning) {
+            this(port, connections, _ -> beginning);
+        }
+    }
+
+    private static final List<Kind> KINDS =
+            List.of(
+                    new Kind(HTTP, 300, new byte[0]),
+                    new Kind(HTTP, 100, http("GET /v1/kv/a", "X-A: ")),
+                    new Kind(HTTP, 30, then(http("PUT /v1/kv/a", body(400_000)), 390_000)),
+                    new Kind(
+                            HTTP,
+                            30,
+                            then(http("PUT /v1/agent/service/register", body(2 * MIB)), MIB)),
+                    new Kind(HTTP, 2, http("GET /v1/status/leader?" + "a&".repeat(50_000), end())),
+                    new Kind(HTTP, 2, http("GET /v1/kv/" + "/..".repeat(30_000), end())),
+                    new Kind(DNS, 200, then(new byte[] {-1, -1}, 60_000)),
+                    new Kind(DNS, 4, chainOfNames()),
+                    new Kind(GOSSIP, 300, number -> greeting(number, MIB)),
+                    new Kind(GOSSIP, 40, number -> then(greeting(1000 + number, MIB), 1_000_000)),
+                    new Kind(GOSSIP, 100, "bela".getBytes(ISO_8859_1)),
+                    new Kind(SERVER, 100, "RGST".getBytes(ISO_8859_1)),
+                    new Kind(SERVER, 100, frame(30 * MIB)),
+                    new Kind(SERVER, 60, then(frame(4 * MIB - 100), 4 * MIB - 1_000)),
+                    new Kind(SERVER, 1, then(frame(30 * MIB), 30 * MIB - 1)));
+
+    private final Set<Socket> open = ConcurrentHashMap.newKeySet();
+
+    /** How long each answer of an agent took, in milliseconds. */
+    private final Map<String, Queue<Long>> times = new ConcurrentSkipListMap<>();
+
+    /** When the next connection may begin. */
+    private final AtomicLong turn = new AtomicLong(System.nanoTime());
+
+    private volatile boolean over;
+
+    private static String body(int length) {
+        return "Content-Length: " + length + "\r\n\r\n";
+    }
+
+    private static String end() {
+        return "Connection: close\r\n\r\n";
+    }
+
+    private static byte[] http(String target, String headers) {
+        return (target + " HTTP/1.1\r\nHost: localhost\r\n" + headers).getBytes(ISO_8859_1);
+    }
+
+    private static byte[] then(byte[] beginning, int more) {
+        return Arrays.copyOf(beginning, beginning.length + more);
+    }
+
+    /** A DNS message with thousands of names, each of which points to the one before it. */
+    private static byte[] chainOfNames() {
+        int names = 2_700;
+        var message = ByteBuffer.allocate(2 + 19 + 6 * names);
+        message.putShort((short) (message.capacity() - 2));
+        message.putInt(0x00010000).putShort((short) (names + 1)).position(2 + 12);
+        message.put(new byte[] {1, 'a', 0, 0, 1, 0, 1});
+        for (int before = 12; message.hasRemaining(); before = message.position() - 2 - 6) {
+            message.putShort((short) (0xC000 | before)).putShort((short) 1).putShort((short) 1);
+        }
+        return message.array();
+    }
+
+    /** Of a member of its own, which announces a message. */
+    private static byte[] greeting(int number, int length) {
+        return ByteBuffer.allocate(19)
+                .put("bela)G\0\7\4".getBytes(ISO_8859_1))
+                .putInt((10 << 24) + number)
+                .putShort((short) 8301)
+                .putInt(length)
+                .array();
+    }
+
+    /** The handshake of an agent, and a call whose body has this length. */
+    private static byte[] frame(int length) {
+        byte[] handshake = ByteArrays.of(0x52475354, (byte) 1, (byte) 2, "", "stranger", "");
+        return ByteBuffer.allocate(handshake.length + 14)
+                .put(handshake)
+                .putInt(10 + length)
+                .put((byte) 2)
+                .putLong(7)
+                .put((byte) 1)
+                .array();
+    }
+
+    @Test
+    void othersAreAnsweredSoonAndNoMemoryIsLost() throws Exception {
+        int[] ports = Ports.free(5);
+        int[] clientPorts = Ports.free(5);
+        int[] calmPorts = Ports.free(5);
+        try (var silent = new DatagramSocket(0, InetAddress.getLoopbackAddress());
+                AgentProcess calm = agent(calmPorts, silent).start();
+                AgentProcess server = agent(ports, silent).start();
+                AgentProcess client =
+                        agent(clientPorts, silent)
+                                .with("node_name", "c1")
+                                .with("server", false)
+                                .without("bootstrap_expect")
+                                .with("retry_join", List.of("127.0.0.1:" + ports[GOSSIP]))
+                                .start()) {
+            var agents = Map.of(server, ports, client, clientPorts, calm, calmPorts);
+            // Code and buffers that are there for good are no leak.
+            disturb(agents, calm, Soak.LENGTH.dividedBy(10));
+            times.clear();
+            long serverBefore = FuzzIT.residentAfterCollection(server);
+            long clientBefore = FuzzIT.residentAfterCollection(client);
+            disturb(agents, calm, Soak.LENGTH);
+            for (AgentProcess agent : List.of(calm, server, client)) {
+                System.out.printf(
+                        "strangers: %s: %d answers, in ms: half %d, 99 %% %d, slowest %d%n",
+                        agent.http(),
+                        times.get(agent.http()).size(),
+                        within(agent, 50),
+                        within(agent, 99),
+                        within(agent, 100));
+            }
+            for (AgentProcess agent : List.of(server, client)) {
+                assertThat(within(agent, 99) - within(calm, 99)).isLessThan(1_000);
+                assertThat(within(agent, 100) - within(calm, 100)).isLessThan(3_000);
+            }
+            await().atMost(PATIENCE)
+                    .untilAsserted(() -> {
+                        assertThat(FuzzIT.residentAfterCollection(server) - serverBefore)
+                                .isLessThan(32 * MIB);
+                        assertThat(FuzzIT.residentAfterCollection(client) - clientBefore)
+                                .isLessThan(32 * MIB);
+                    });
+        }
+    }
+
+    private static AgentProcess.Setup agent(int[] ports, DatagramSocket silent) {
+        return AgentProcess.agent()
+                .ports(ports)
+                .denyByDefault("initial_management", "root")
+                .with("recursors", List.of("127.0.0.1:" + silent.getLocalPort()));
+    }
+
+    /**
+     * @param calm is asked by the good client only
+     */
+    private void disturb(Map<AgentProcess, int[]> agents, AgentProcess calm, Duration time)
+            throws Exception {
+        over = false;
+        long end = System.nanoTime() + time.toNanos();
+        try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            List<Future<?>> honest = new ArrayList<>();
+            agents.forEach((agent, ports) -> {
+                for (Kind kind : agent == calm ? List.<Kind>of() : KINDS) {
+                    for (int n = 0; n < kind.connections; n++) {
+                        byte[] beginning = kind.beginning.apply(n);
+                        var to = new InetSocketAddress("127.0.0.1", ports[kind.port]);
+                        String from = "127.0.1." + (1 + KINDS.indexOf(kind));
+                        threads.execute(() -> stay(from, to, beginning));
+                    }
+                }
+                if (agent != calm) {
+                    threads.execute(() -> askForOthers(ports[DNS]));
+                }
+                honest.add(
+                        threads.submit(() -> {
+                            while (System.nanoTime() - end < 0) {
+                                askAll(agent, ports[DNS]);
+                            }
+                            return null;
+                        }));
+            });
+            try {
+                for (Future<?> one : honest) {
+                    one.get();
+                }
+            } finally {
+                over = true;
+                threads.shutdown();
+                do { // some are only now about to connect
+                    for (Socket socket : open) {
+                        socket.close();
+                    }
+                } while (!threads.awaitTermination(100, TimeUnit.MILLISECONDS));
+            }
+        }
+        for (AgentProcess agent : agents.keySet()) {
+            assertThat(agent.isAlive()).as(agent::logTail).isTrue();
+        }
+    }
+
+    private void stay(String from, InetSocketAddress to, byte[] beginning) {
+        while (!over) {
+            var socket = new Socket();
+            open.add(socket);
+            awaitTurn(beginning.length);
+            try (socket) {
+                socket.bind(new InetSocketAddress(from, 0));
+                socket.connect(to, (int) PATIENCE.toMillis());
+                socket.setSoTimeout(DRIP_MILLIS);
+                socket.getOutputStream().write(beginning);
+                while (!over && isOpen(socket)) {
+                    socket.getOutputStream().write('x');
+                }
+            } catch (IOException e) {
+                // Cut off, as it should be.
+            } finally {
+                open.remove(socket);
+            }
+            LockSupport.parkNanos(LONG_PAUSE_NANOS);
+        }
+    }
+
+    private void awaitTurn(int bytes) {
+        long mine =
+                turn.getAndUpdate(next ->
+                        Math.max(next, System.nanoTime()) + OPEN_NANOS + bytes * BYTE_NANOS);
+        while (!over && mine - System.nanoTime() > 0) {
+            LockSupport.parkNanos(Math.min(PAUSE_NANOS, mine - System.nanoTime()));
+        }
+    }
+
+    /** Reads for a second, or until the other end closes. */
+    private static boolean isOpen(Socket socket) throws IOException {
+        try {
+            return socket.getInputStream().read(new byte[8192]) >= 0;
+        } catch (SocketTimeoutException quiet) {
+            return true;
+        }
+    }
+
+    /** Half of the questions are the same. Nobody answers them. */
+    private void askForOthers(int port) {
+        try (var socket = new DatagramSocket()) {
+            byte[] question = OUTSIDE.clone();
+            for (int n = 0; !over; n++) {
+                if (n % 2 == 0) {
+                    ByteBuffer.wrap(question).putInt(LABEL, n);
+                } else {
+                    System.arraycopy(OUTSIDE, 0, question, 0, question.length);
+                }
+                socket.send(
+                        new DatagramPacket(
+                                question, question.length, InetAddress.getLoopbackAddress(), port));
+                if (n % 1_500 == 0) {
+                    LockSupport.parkNanos(2 * LONG_PAUSE_NANOS);
+                } else if (n % 100 == 0) {
+                    LockSupport.parkNanos(PAUSE_NANOS / 40);
+                }
+            }
+        } catch (IOException e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    private void askAll(AgentProcess agent, int dns) throws Exception {
+        byte[] value = new byte[100_000];
+        String name = agent.http();
+        time(name, () -> agent.client().put("/v1/kv/good", value, PATIENCE).text());
+        time(name, () -> agent.client().get("/v1/kv/good?raw", PATIENCE).status());
+        String service = "{\"Name\": \"good\"}";
+        time(
+                name,
+                () ->
+                        agent.client()
+                                .put(
+                                        "/v1/agent/service/register",
+                                        service.getBytes(ISO_8859_1),
+                                        PATIENCE)
+                                .status());
+        time(name, () -> Dns.addresses(dns, "good.service.consul"));
+        LockSupport.parkNanos(PAUSE_NANOS);
+    }
+
+    private void time(String agent, Callable<Object> question) throws Exception {
+        long begin = System.nanoTime();
+        assertThat(question.call()).as(agent).isIn("true", 200, List.of());
+        long millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begin);
+        times.computeIfAbsent(agent, _ -> new ConcurrentLinkedQueue<>()).add(millis);
+    }
+
+    /** Within which an agent has given so many percent of its answers. */
+    private long within(AgentProcess agent, int percent) {
+        List<Long> sorted = times.get(agent.http()).stream().sorted().toList();
+        return sorted.get((sorted.size() - 1) * percent / 100);
+    }
+}

@@ -1,0 +1,207 @@
+package registry.it.cluster;
+
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Random;
+import java.util.function.IntPredicate;
+import java.util.stream.Stream;
+import org.awaitility.core.ConditionTimeoutException;
+import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import registry.it.Cluster;
+import registry.it.Node;
+import registry.it.NodeLogs;
+import registry.it.Soak;
+import registry.it.cluster.Nemesis.Durations;
+
+/**
+ * Runs all workloads on three servers and two clients while faults are injected in random order.
+ * The system property {@code registry.faults} selects faults by name, separated by commas.
+ */
+@ExtendWith(NodeLogs.class)
+final class MixedFaultsIT {
+    /** A wake-up within this is not lost; the queries are held for 40 s. */
+    private static final Duration WAKE_UP = Duration.ofSeconds(30);
+
+    /**
+     * The timing of a run.
+     *
+     * @param pace the pause between two requests of a workload
+     * @param deadline how long discovery may take to converge
+     * @param ageTolerance by how much a stale response may understate its age
+     */
+    private record Timing(
+            Duration pace, Durations faults, Duration deadline, Duration ageTolerance) {}
+
+    /** Runs a few short faults, with limits that an overloaded host can meet. */
+    @Test
+    void someFaults() throws Exception {
+        List<Fault> faults =
+                selected(
+                        Fault.ONE_WAY,
+                        Fault.FULL_DISK,
+                        Fault.HUNG_CLIENT_DISK,
+                        Fault.HUNG_FOLLOWER_DISK,
+                        Fault.HUNG_LEADER_DISK,
+                        Fault.POWER_CUT_ONE_STAYS_OFF);
+        var durations = new Durations(ofSeconds(4), ofSeconds(3));
+        var timing = new Timing(ofMillis(200), durations, ofSeconds(60), ofSeconds(10));
+        mix(Cluster.of(3), faults, count -> count < faults.size(), timing);
+    }
+
+    /** Runs every fault at least once, and enforces the 15 s deadline for discovery. */
+    @Tag("soak")
+    @Test
+    void allFaults() throws Exception {
+        List<Fault> faults = selected(Fault.values());
+        var durations = new Durations(ofSeconds(12), ofSeconds(20));
+        Duration pace = ofMillis(Long.getLong("registry.paceMillis", 20));
+        var timing = new Timing(pace, durations, ofSeconds(15), ofSeconds(3));
+        mix(
+                Cluster.of(3).clocks(),
+                faults,
+                Soak.rounds().or(count -> count < faults.size()),
+                timing);
+    }
+
+    private static List<Fault> selected(Fault... defaults) {
+        String names = System.getProperty("registry.faults", "");
+        return names.isEmpty()
+                ? List.of(defaults)
+                : Stream.of(names.split(",")).map(Fault::valueOf).toList();
+    }
+
+    /**
+     * @param more decides from the number of injected faults whether to inject another
+     */
+    private static void mix(Cluster.Plan plan, List<Fault> faults, IntPredicate more, Timing timing)
+            throws Exception {
+        long seed = Long.getLong("registry.seed", 1);
+        var random = new Random(seed);
+        Duration pace = timing.pace();
+        System.out.println("mix: seed " + seed);
+        try (Cluster cluster =
+                plan.clients(2).disks(192).with("service", Discovery.SERVICE).start()) {
+            Assumptions.assumeTrue(cluster.hasNetwork());
+            Assumptions.assumeTrue(
+                    cluster.hasClocks() || !faults.contains(Fault.WRONG_CLOCKS),
+                    "no C compiler here, so no clocks");
+            List<URI> agents = cluster.nodes().stream().map(node -> node.client().agent()).toList();
+            var weather = new ActiveFaults();
+            try (var registers = new Registers(agents, seed, pace);
+                    var acknowledged = new DurabilityWorkload(agents, pace);
+                    var locks = new Locks("a", agents, seed, pace);
+                    var otherLocks = new Locks("b", agents, seed + agents.size(), pace);
+                    var watchers = new Watchers(agents, weather, WAKE_UP);
+                    var deaths = FalseFailureChecker.in(cluster, weather);
+                    var outcomes = new WriteOutcomes(agents);
+                    var discovery =
+                            new Discovery(cluster, timing.deadline(), timing.ageTolerance())) {
+                var maker =
+                        new Nemesis(
+                                cluster,
+                                weather,
+                                deaths,
+                                discovery,
+                                acknowledged,
+                                random,
+                                timing.faults());
+                List<Workload> all =
+                        List.of(
+                                registers,
+                                acknowledged,
+                                locks,
+                                otherLocks,
+                                watchers,
+                                deaths,
+                                outcomes,
+                                discovery);
+                discovery.startInstances();
+                discovery.addMarker(cluster.awaitLeader());
+                // The first requests to a new agent are slow, so no deadline applies yet.
+                all.forEach(Workload::start);
+                awaitRounds(watchers);
+                discovery.expect("the start", List.of(), List.of());
+                discovery.awaitConvergence();
+                discovery.requireMarker();
+
+                var order = new ArrayList<>(faults);
+                // Stop at the first discovery violation, while the logs still show its cause.
+                for (int count = 0; more.test(count) && discovery.violations().isEmpty(); count++) {
+                    if (count % order.size() == 0) {
+                        Collections.shuffle(order, random);
+                    }
+                    try {
+                        maker.make(order.get(count % order.size()));
+                    } catch (ConditionTimeoutException e) {
+                        throw new AssertionError(
+                                "%s; earlier violations: %s %s"
+                                        .formatted(
+                                                e.getMessage(),
+                                                discovery.violations(),
+                                                maker.violations()),
+                                e);
+                    }
+                    awaitRounds(watchers);
+                }
+                for (Workload workload : all) {
+                    workload.stop();
+                }
+                System.out.printf(
+                        "%smix: %d calls on registers, %d acknowledged, %d holds of locks, %d of them ended by their session, "
+                                + "%d rounds of watchers, %d looks for the dead, %d rejected writes, %d discovery responses, seed %d%n",
+                        maker.figures(),
+                        registers.answered(),
+                        acknowledged.count(),
+                        locks.count() + otherLocks.count(),
+                        locks.invalidated() + otherLocks.invalidated(),
+                        watchers.rounds(),
+                        deaths.looks(),
+                        outcomes.rejections(),
+                        discovery.responses(),
+                        seed);
+                var violations = new ArrayList<>(maker.violations());
+                for (Workload workload : all.reversed()) {
+                    violations.addAll(workload.violations());
+                }
+                if (!cluster.endedByThemselves().isEmpty()) {
+                    violations.add(cluster.endedByThemselves() + " ended by themselves");
+                }
+                violations.addAll(Replicas.differences(cluster));
+                assertThat(violations).as("seed %d", seed).isEmpty();
+            } finally {
+                saveLogs(cluster, seed);
+            }
+        }
+    }
+
+    private static void saveLogs(Cluster cluster, long seed) throws IOException {
+        Path directory =
+                Files.createDirectories(Path.of("target", "mix-logs", Long.toString(seed)));
+        for (Node node : cluster.nodes()) {
+            Files.writeString(directory.resolve(node + ".log"), node.agent().log());
+        }
+    }
+
+    /** A lost wake-up shows when nothing else happens. */
+    private static void awaitRounds(Watchers watchers) {
+        long rounds = watchers.rounds();
+        await().pollDelay(Duration.ZERO)
+                .pollInterval(Duration.ofMillis(20))
+                .atMost(WAKE_UP.multipliedBy(3))
+                .until(() -> watchers.rounds() > rounds + 2);
+    }
+}

@@ -1,0 +1,529 @@
+package registry.it.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import org.awaitility.Awaitility;
+import registry.it.Cluster;
+import registry.it.Node;
+import registry.it.cluster.Fault.Effect;
+
+/**
+ * Injects faults into a cluster of three servers and some clients, one at a time. For each fault
+ * it:
+ *
+ * <ol>
+ *   <li>injects the fault and stops some service instances;
+ *   <li>sets the expectation of {@link Discovery}, and holds the fault;
+ *   <li>removes the fault and restarts the instances;
+ *   <li>waits until the cluster has recovered and discovery has converged.
+ * </ol>
+ *
+ * <p>It also measures how long writes, discovery and the recovery were delayed.
+ */
+final class Nemesis {
+    private static final Duration HEALED = Duration.ofSeconds(180);
+    private static final Duration WRITABLE = Duration.ofSeconds(60);
+
+    /** Where all were dead: with the start of all of them, on whatever machine this is. */
+    private static final Duration WRITABLE_AGAIN = Duration.ofSeconds(180);
+
+    private static final Duration TRY = Duration.ofMillis(100);
+    private static final Duration PATIENCE = Duration.ofSeconds(5);
+    private static final Duration SHORTEST = Duration.ofMillis(300);
+    private static final long DAY_SECONDS = 86_400;
+    private static final long LONGEST_DELAY_MILLIS = 300;
+    private static final int LARGE_VALUES = 12;
+    private static final int LARGE_VALUE_BYTES = 400_000;
+
+    /** Long enough for gossip to mark a member as failed, and for data to become clearly stale. */
+    private static final Duration OUTAGE = Duration.ofSeconds(11);
+
+    private final Cluster cluster;
+    private final ActiveFaults weather;
+    private final FalseFailureChecker deaths;
+    private final Discovery discovery;
+    private final DurabilityWorkload acknowledged;
+    private final OtherClusters otherClusters;
+    private final Random random;
+    private final Durations durations;
+    private final Map<Fault, List<Long>> convergedAfter = new EnumMap<>(Fault.class);
+    private final Map<Fault, List<Long>> writableAfter = new EnumMap<>(Fault.class);
+    private final Map<Fault, List<Long>> healedAfter = new EnumMap<>(Fault.class);
+    private final List<String> violations = new ArrayList<>();
+    private final AtomicLong tries = new AtomicLong();
+
+    /** The key of the last acknowledged write. */
+    private volatile String pulse = "";
+
+    /**
+     * How long faults are held.
+     *
+     * @param maxRandom the upper bound of the random duration of a fault
+     * @param discoveryFault the duration of a fault that {@link Fault#targetsDiscovery}, which is
+     *     then held further until discovery has converged
+     */
+    record Durations(Duration maxRandom, Duration discoveryFault) {}
+
+    /** An injected fault. */
+    private interface ActiveFault {
+        void remove() throws InterruptedException;
+    }
+
+    Nemesis(
+            Cluster cluster,
+            ActiveFaults weather,
+            FalseFailureChecker deaths,
+            Discovery discovery,
+            DurabilityWorkload acknowledged,
+            Random random,
+            Durations durations) {
+        this.cluster = cluster;
+        this.weather = weather;
+        this.deaths = deaths;
+        this.discovery = discovery;
+        this.acknowledged = acknowledged;
+        this.random = random;
+        this.durations = durations;
+        otherClusters = new OtherClusters(cluster);
+    }
+
+    /** Injects one fault, removes it, and waits until the cluster has recovered. */
+    void make(Fault trouble) throws InterruptedException {
+        List<Node> victims = victims(trouble);
+        weather.trouble(affectedNodes(trouble, victims));
+        System.out.printf("%tT.%<tL %s %s%n", System.currentTimeMillis(), trouble, victims);
+        discovery.expectNothing();
+        ActiveFault fault = inject(trouble, victims);
+        long ended;
+        try {
+            hold(trouble, victims);
+        } finally {
+            System.out.printf("%tT.%<tL end of %s%n", System.currentTimeMillis(), trouble);
+            discovery.expectNothing();
+            ended = System.nanoTime();
+            fault.remove();
+        }
+        discovery.startInstances();
+        if (!trouble.keepsQuorum()) {
+            timeToWrite(trouble, cluster.nodes());
+            note(writableAfter, trouble, millis(System.nanoTime() - ended));
+        }
+        if (trouble.effect() == Effect.MAY_EXIT) {
+            awaitWell(trouble, victims);
+        }
+        awaitResponding(cluster.nodes());
+        discovery.expect("the end of " + trouble + " " + victims, List.of(), List.of());
+        awaitWell(trouble, victims);
+        discovery.awaitConvergence();
+        note(healedAfter, trouble, millis(System.nanoTime() - ended));
+        weather.calm();
+    }
+
+    /** Half of the general faults end at a random time, possibly before they have been detected. */
+    private void hold(Fault trouble, List<Node> victims) {
+        long began = System.nanoTime();
+        Duration duration =
+                trouble.targetsDiscovery()
+                        ? durations.discoveryFault()
+                        : SHORTEST.plusMillis(random.nextLong(durations.maxRandom().toMillis()));
+        boolean untilConverged = trouble.targetsDiscovery() || random.nextBoolean();
+
+        discovery.stopInstance(any(cluster.nodes()));
+        if (trouble.keepsQuorum()) {
+            discovery.expect(
+                    trouble + " " + victims,
+                    trouble.effect() == Effect.DISCONNECTED ? victims : List.of(),
+                    trouble.effect() == Effect.MAY_EXIT ? victims : List.of());
+            List<Node> writers = trouble == Fault.WRONG_CLOCKS ? cluster.nodes() : others(victims);
+            note(writableAfter, trouble, millis(timeToWrite(trouble, writers)));
+            if (untilConverged) {
+                note(convergedAfter, trouble, discovery.awaitConvergence().toMillis());
+            }
+        }
+        keepFaultFor(duration.minusNanos(System.nanoTime() - began));
+
+        List<Node> exited = new ArrayList<>(cluster.endedByThemselves());
+        if (trouble == Fault.FULL_DISK || trouble == Fault.CRASH_LOOP) {
+            exited.removeAll(victims);
+        }
+        if (!exited.isEmpty()) {
+            violations.add(exited + " exited during " + trouble);
+        }
+    }
+
+    private static void keepFaultFor(Duration duration) {
+        long end = System.nanoTime() + duration.toNanos();
+        while (end - System.nanoTime() > 0) {
+            LockSupport.parkNanos(end - System.nanoTime());
+        }
+    }
+
+    /** Returns the nodes that may be marked as failed during the fault. */
+    private List<Node> affectedNodes(Fault trouble, List<Node> victims) {
+        return switch (trouble) {
+            case WRONG_CLOCKS -> List.of();
+            case POWER_CUT_ONE_STAYS_OFF -> cluster.nodes();
+            case OLD_SERVERS_RETURN -> cluster.servers();
+            default -> victims;
+        };
+    }
+
+    private List<Node> victims(Fault trouble) {
+        Node leader = cluster.awaitLeader();
+        List<Node> followers = new ArrayList<>(cluster.servers());
+        followers.remove(leader);
+        Node follower = any(followers);
+        return switch (trouble) {
+            case KILL_LEADER, FREEZE_LEADER, CUT_OFF_LEADER, HUNG_LEADER_DISK -> List.of(leader);
+            case KILL_FOLLOWER, HUNG_FOLLOWER_DISK -> List.of(follower);
+            case KILL_CLIENT, HUNG_CLIENT_DISK -> List.of(any(cluster.clients()));
+            case FREEZE_ANY,
+                    DEAF,
+                    MUTE,
+                    POWER_CUT_OF_ONE,
+                    CRASH_LOOP,
+                    POWER_CUT_ONE_STAYS_OFF,
+                    REUSED_ADDRESS ->
+                    List.of(any(cluster.nodes()));
+            case FULL_DISK, DELAY -> List.of(any(cluster.servers()));
+            case CUT_OFF_FOLLOWER_AND_CLIENT -> List.of(follower, any(cluster.clients()));
+            case ONE_WAY -> shuffled(List.of(leader, follower));
+            case RESTART_WITHOUT_QUORUM -> shuffled(cluster.servers());
+            case STRAY_SERVER, OLD_SERVERS_RETURN -> shuffled(cluster.servers()).subList(0, 2);
+            case LOSS -> List.of();
+            case WRONG_CLOCKS ->
+                    cluster.nodes().stream().filter(node -> random.nextBoolean()).toList();
+            case KILL_ALL, POWER_CUT_OF_ALL -> cluster.nodes();
+        };
+    }
+
+    private ActiveFault inject(Fault trouble, List<Node> victims) {
+        ActiveFault restart = () -> victims.forEach(Node::spawn);
+        return switch (trouble) {
+            case KILL_LEADER, KILL_FOLLOWER, KILL_CLIENT, KILL_ALL -> {
+                cluster.kill(victims);
+                yield restart;
+            }
+            case POWER_CUT_OF_ONE, POWER_CUT_OF_ALL -> {
+                cluster.cutPower(victims);
+                yield restart;
+            }
+            case FREEZE_LEADER, FREEZE_ANY -> {
+                victims.forEach(Node::pause);
+                yield () -> victims.forEach(Node::resume);
+            }
+            case CUT_OFF_LEADER, CUT_OFF_FOLLOWER_AND_CLIENT ->
+                    networkFault(() -> cluster.isolate(victims));
+            case DEAF ->
+                    networkFault(() ->
+                            others(victims)
+                                    .forEach(other -> cluster.cut(other, victims.getFirst())));
+            case MUTE ->
+                    networkFault(() ->
+                            others(victims)
+                                    .forEach(other -> cluster.cut(victims.getFirst(), other)));
+            case ONE_WAY -> networkFault(() -> cluster.cut(victims.getFirst(), victims.getLast()));
+            case LOSS -> networkFault(() -> cluster.loseEverywhere(20));
+            case DELAY -> {
+                Duration delay = Duration.ofMillis(random.nextLong(20, LONGEST_DELAY_MILLIS));
+                yield networkFault(() -> cluster.delay(victims.getFirst(), delay));
+            }
+            case FULL_DISK -> {
+                victims.forEach(Node::fillDisk);
+                writeMuch(victims);
+                yield () -> victims.forEach(Node::freeDisk);
+            }
+            case WRONG_CLOCKS -> {
+                for (Node node : victims) {
+                    node.setClock(Duration.ofSeconds(random.nextLong(-DAY_SECONDS, DAY_SECONDS)));
+                }
+                yield () -> {};
+            }
+            case HUNG_CLIENT_DISK, HUNG_FOLLOWER_DISK, HUNG_LEADER_DISK -> {
+                victims.getFirst().hangDisk();
+                discovery.stopInstance(victims.getFirst());
+                yield victims.getFirst()::resumeDisk;
+            }
+            case CRASH_LOOP -> {
+                var loop = new CrashLoop(victims.getFirst());
+                yield () -> {
+                    loop.stop();
+                    restart.remove();
+                };
+            }
+            case POWER_CUT_ONE_STAYS_OFF -> {
+                cluster.cutPower(cluster.nodes());
+                cluster.isolate(victims);
+                others(victims).forEach(Node::spawn);
+                awaitResponding(others(victims));
+                cluster.awaitLeader();
+                yield () -> {
+                    cluster.heal();
+                    restart.remove();
+                };
+            }
+            case RESTART_WITHOUT_QUORUM ->
+                    restartWithoutQuorum(victims.getFirst(), victims.subList(1, victims.size()));
+            case REUSED_ADDRESS -> {
+                reuseAddress(victims.getFirst());
+                yield () -> {
+                    otherClusters.stop();
+                    restart.remove();
+                };
+            }
+            case STRAY_SERVER -> {
+                otherClusters.joinServerWithOwnData();
+                keepFaultFor(Duration.ofMillis(random.nextLong(durations.maxRandom().toMillis())));
+                cluster.kill(victims);
+                yield () -> {
+                    restart.remove();
+                    cluster.awaitLeader();
+                    otherClusters.stop();
+                };
+            }
+            case OLD_SERVERS_RETURN -> recoverAndReturnOldServers(victims);
+        };
+    }
+
+    private ActiveFault networkFault(Runnable injection) {
+        injection.run();
+        return cluster::heal;
+    }
+
+    private ActiveFault restartWithoutQuorum(Node restarted, List<Node> lost) {
+        cluster.kill(lost);
+        keepFaultFor(OUTAGE);
+        restarted.kill();
+        restarted.spawn();
+        awaitResponding(List.of(restarted));
+        return () -> lost.forEach(Node::spawn);
+    }
+
+    /** The second cluster has its server or one of its clients at the victim's address. */
+    private void reuseAddress(Node victim) {
+        victim.kill();
+        if (random.nextBoolean()) {
+            keepFaultFor(OUTAGE);
+        }
+        if (random.nextBoolean()) {
+            otherClusters.startServer(victim.address());
+        } else {
+            otherClusters.startClient(
+                    victim.address(), otherClusters.startServer(cluster.addHost()));
+        }
+    }
+
+    /**
+     * Follows the procedure in {@code docs/recovery.md}, except that the lost servers come back.
+     */
+    private ActiveFault recoverAndReturnOldServers(List<Node> lost) {
+        Node survivor = others(lost).getFirst();
+        // A recovery loses the writes that reached only the lost servers. After one write has been
+        // committed without the first of them, the survivor has every acknowledged write.
+        lost.getFirst().kill();
+        timeToWrite(Fault.OLD_SERVERS_RETURN, List.of(survivor));
+        cluster.kill(List.of(lost.getLast(), survivor));
+        survivor.writePeersJson();
+        survivor.spawn();
+        discovery.addMarker(survivor);
+        discovery.expect("the recovery of " + survivor, lost, List.of());
+        discovery.awaitConvergence();
+        discovery.requireMarker();
+        otherClusters.startOldServers(lost);
+        return () -> {
+            otherClusters.stop();
+            for (Node server : lost) {
+                server.wipe();
+                acknowledged.forgetServicesOf(server.client().agent());
+                server.spawn();
+            }
+            awaitVoters();
+        };
+    }
+
+    private void awaitVoters() {
+        Awaitility.await("all servers are voters")
+                .atMost(HEALED)
+                .ignoreExceptionsInstanceOf(IOException.class)
+                .until(() -> {
+                    String peers =
+                            cluster.awaitLeader().client().get("/v1/status/peers", PATIENCE).text();
+                    return cluster.servers().stream()
+                            .allMatch(server -> peers.contains(server.address() + ":"));
+                });
+    }
+
+    /** The database allocates ahead: only much data makes it ask a full disk for more. */
+    private void writeMuch(List<Node> victims) {
+        Node well = any(others(victims));
+        for (int i = 0; i < LARGE_VALUES; i++) {
+            try {
+                well.client().put("/v1/kv/large/" + i, new byte[LARGE_VALUE_BYTES], PATIENCE);
+            } catch (IOException unanswered) {
+                // The victim may have been the leader.
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new IllegalStateException("interrupted", e);
+            }
+        }
+    }
+
+    private List<Node> others(List<Node> victims) {
+        List<Node> others = new ArrayList<>(cluster.nodes());
+        others.removeAll(victims);
+        return others;
+    }
+
+    private List<Node> shuffled(List<Node> nodes) {
+        var copy = new ArrayList<>(nodes);
+        Collections.shuffle(copy, random);
+        return copy;
+    }
+
+    private Node any(List<Node> nodes) {
+        return nodes.get(random.nextInt(nodes.size()));
+    }
+
+    /**
+     * Returns the nanoseconds until one of these agents acknowledges a new write. Attempts run
+     * concurrently, so one that hangs does not delay the others.
+     */
+    private long timeToWrite(Fault trouble, List<Node> agents) {
+        long began = System.nanoTime();
+        var written = new CountDownLatch(1);
+        Duration limit = trouble.keepsQuorum() ? WRITABLE : WRITABLE_AGAIN;
+        while (System.nanoTime() - began < limit.toNanos()) {
+            // The number of attempts varies, so it must not consume the seeded random numbers.
+            Node node = agents.get(ThreadLocalRandom.current().nextInt(agents.size()));
+            String key = "/v1/kv/pulse/" + tries.incrementAndGet();
+            Thread.ofVirtual()
+                    .name("pulse")
+                    .start(() -> {
+                        try {
+                            if (node.client().put(key, "x".getBytes(UTF_8), PATIENCE).isOk()) {
+                                pulse = key;
+                                written.countDown();
+                            }
+                        } catch (IOException notYet) {
+                            // The next one may.
+                        } catch (InterruptedException e) {
+                            Thread.currentThread().interrupt();
+                        }
+                    });
+            try {
+                if (written.await(TRY.toMillis(), TimeUnit.MILLISECONDS)) {
+                    return System.nanoTime() - began;
+                }
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new IllegalStateException("interrupted", e);
+            }
+        }
+        violations.add("no write for " + limit + " in " + trouble);
+        return limit.toNanos();
+    }
+
+    /** Waits for the restarted agents. Their startup time does not count against the deadline. */
+    private static void awaitResponding(List<Node> nodes) {
+        for (Node node : nodes) {
+            Awaitility.await(node + " responds")
+                    .pollDelay(Duration.ZERO)
+                    .atMost(HEALED)
+                    .failFast(node + " exited", () -> !node.agent().isAlive())
+                    .until(node::isResponding);
+        }
+    }
+
+    /** Waits until all agents are ready, caught up, and alive in gossip and in the catalog. */
+    private void awaitWell(Fault trouble, List<Node> victims) {
+        Awaitility.await("recovery from " + trouble + " " + victims)
+                .pollDelay(Duration.ZERO)
+                .pollInterval(Duration.ofMillis(50))
+                .atMost(HEALED)
+                .untilAsserted(() -> {
+                    if (trouble == Fault.FULL_DISK) {
+                        restartEnded();
+                    }
+                    assertThat(cluster.allKnowAll()).as("all members are alive in gossip").isTrue();
+                    assertThat(deaths.dead()).as("failed nodes in the catalog").isEmpty();
+                    for (Node node : cluster.nodes()) {
+                        assertThat(node.agent().isReady()).as("%s is ready", node).isTrue();
+                        assertThat(hasCaughtUp(node)).as("%s has %s", node, pulse).isTrue();
+                    }
+                });
+    }
+
+    /** On a busy machine a server that was killed applies its log for a minute. */
+    private boolean hasCaughtUp(Node node) {
+        try {
+            return node.client().get(pulse + "?stale", PATIENCE).isOk();
+        } catch (IOException notYet) {
+            return false;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException("interrupted", e);
+        }
+    }
+
+    /**
+     * Does what a supervisor does. An agent whose write failed ends itself, also some time after
+     * the disk has room again: the database reports the failure to the next writer.
+     */
+    private void restartEnded() {
+        for (Node node : cluster.endedByThemselves()) {
+            System.out.println(node + " has ended itself");
+            node.spawn();
+        }
+    }
+
+    private static void note(Map<Fault, List<Long>> figures, Fault trouble, long millis) {
+        figures.computeIfAbsent(trouble, first -> new ArrayList<>()).add(millis);
+    }
+
+    private static long millis(long nanos) {
+        return TimeUnit.NANOSECONDS.toMillis(nanos);
+    }
+
+    /** What went wrong, in words. */
+    List<String> violations() {
+        return List.copyOf(violations);
+    }
+
+    /** A line for each kind of trouble: how often, and the median and the longest of its times. */
+    String figures() {
+        var lines = new StringBuilder();
+        healedAfter.forEach((trouble, healed) ->
+                lines.append(
+                        "%-28s %3d times, ms (worst): writable after %s, discovery converged after %s, recovered after %s%n"
+                                .formatted(
+                                        trouble,
+                                        healed.size(),
+                                        median(writableAfter.getOrDefault(trouble, List.of())),
+                                        median(convergedAfter.getOrDefault(trouble, List.of())),
+                                        median(healed))));
+        return lines.toString();
+    }
+
+    private static String median(List<Long> figures) {
+        return figures.isEmpty()
+                ? "-"
+                : "%d (%d)"
+                        .formatted(
+                                figures.stream().sorted().toList().get(figures.size() / 2),
+                                Collections.max(figures));
+    }
+}

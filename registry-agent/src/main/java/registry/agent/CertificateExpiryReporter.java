@@ -1,0 +1,74 @@
+package registry.agent;
+
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.BinaryOperator;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import registry.agent.http.HttpApi;
+import registry.agent.metrics.Metrics;
+import registry.agent.token.MemberMetadataPublisher;
+import registry.rpc.transport.TransportTls;
+import registry.server.leader.MembershipView;
+
+/**
+ * The certificates that the ports of this agent use. When the first of them ends is a metric, and
+ * told to the other agents.
+ *
+ * @param tls of the servers' port; null when it is not used
+ */
+record CertificateExpiryReporter(@Nullable TransportTls tls, HttpApi http)
+        implements Metrics.Gauges {
+    /** Those that end first, by the fact that tells of them. */
+    private Map<String, X509Certificate> firstToEnd() {
+        var first = new TreeMap<String, X509Certificate>();
+        Stream.of(tls == null ? null : tls.inUse(), http.certificates())
+                .filter(Objects::nonNull)
+                .forEach(loaded -> {
+                    add(first, MembershipView.CERTIFICATE, loaded.certificate());
+                    add(first, MembershipView.AUTHORITY, loaded.authority());
+                });
+        return first;
+    }
+
+    private static void add(
+            Map<String, X509Certificate> first, String fact, @Nullable X509Certificate added) {
+        if (added != null) {
+            first.merge(
+                    fact,
+                    added,
+                    BinaryOperator.minBy(Comparator.comparing(X509Certificate::getNotAfter)));
+        }
+    }
+
+    void announce(MemberMetadataPublisher members) {
+        var facts = new TreeMap<String, String>();
+        firstToEnd()
+                .forEach((fact, certificate) ->
+                        facts.put(
+                                fact,
+                                certificate.getNotBefore().toInstant()
+                                        + "/"
+                                        + certificate.getNotAfter().toInstant()));
+        if (!facts.isEmpty()) {
+            members.announce(facts);
+        }
+    }
+
+    @Override
+    public void read(Sink sink) {
+        firstToEnd()
+                .forEach((fact, certificate) ->
+                        sink.put(
+                                "agent.%s.expiry".formatted(fact.replace(':', '.')),
+                                Duration.between(
+                                                Instant.now(),
+                                                certificate.getNotAfter().toInstant())
+                                        .toSeconds()));
+    }
+}

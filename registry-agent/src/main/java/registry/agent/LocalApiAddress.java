@@ -1,0 +1,67 @@
+package registry.agent;
+
+import java.net.URI;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import registry.agent.config.AgentConfig;
+import registry.agent.config.AgentConfig.Https;
+import registry.common.client.RegistryClient;
+import registry.common.net.IpAddresses;
+import registry.common.tls.ClientTls;
+import registry.common.tls.TlsFiles;
+
+/** Where an agent reaches its own HTTP API, for its watches and as a sign of life. */
+record LocalApiAddress(URI address, ClientTls tls) {
+    private static final String UNIX = "unix://";
+
+    /** Without TLS where that is possible; null when the API is off. */
+    static @Nullable LocalApiAddress of(AgentConfig config) {
+        if (config.ports().http() > 0) {
+            List<String> addresses = config.http().addresses();
+            Optional<String> host = addresses.stream().filter(IpAddresses::isIp).findFirst();
+            if (host.isPresent()) {
+                return plain(address("http", host.get(), config.ports().http()));
+            }
+            if (!addresses.isEmpty()) {
+                String path = addresses.getFirst().substring(UNIX.length());
+                return plain(RegistryClient.socket(Path.of(path)));
+            }
+        }
+        Https https = config.https();
+        return https.addresses().isEmpty()
+                ? null
+                : new LocalApiAddress(
+                        address("https", https.addresses().getFirst(), config.ports().https()),
+                        tls(https));
+    }
+
+    private static LocalApiAddress plain(URI address) {
+        return new LocalApiAddress(address, ClientTls.DEFAULT);
+    }
+
+    private static URI address(String scheme, String host, int port) {
+        String reached = host;
+        if (IpAddresses.isAny(host)) {
+            reached = IpAddresses.isV6(host) ? "::1" : "127.0.0.1";
+        }
+        return URI.create(scheme + "://" + IpAddresses.withPort(reached, port));
+    }
+
+    /** Nobody else listens on the own address, so that its certificate need not be verified. */
+    private static ClientTls tls(Https https) {
+        return new ClientTls(
+                https.verifyIncoming()
+                        ? new TlsFiles(null, https.files().certificate(), https.files().key())
+                        : TlsFiles.NONE,
+                false,
+                "",
+                new ClientTls.Options("ca_file", "cert_file", "key_file", "the server name"));
+    }
+
+    RegistryClient client() {
+        return RegistryClient.shortLived(address, Map.of(), tls);
+    }
+}

@@ -1,0 +1,223 @@
+package registry.agent.check;
+
+import java.io.BufferedInputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.Socket;
+import java.net.SocketException;
+import java.net.SocketTimeoutException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.zip.GZIPInputStream;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
+import registry.common.client.Http1RequestEncoder;
+import registry.common.client.Http1Response;
+import registry.common.net.GoUrl;
+import registry.common.net.IpAddresses;
+import registry.common.util.ByteArrays;
+
+/**
+ * One HTTP/1.1 question on a connection of its own. The JDK's clients would set neither Host nor
+ * Connection and keep pools and threads that an agent with thousands of checks has to pay for; this
+ * is a socket and a deadline. Source: RFC 9112
+ */
+public record HttpCheckClient(
+        GoUrl url,
+        String method,
+        Map<String, List<String>> header,
+        String body,
+        CheckTls.Options tls,
+        long deadline,
+        int maxBytes) {
+    /** A longer answer is enough to judge the server; the rest is not read. */
+    private static final long MAX_BODY_BYTES = 1 << 20;
+
+    /** {@code status} is code and reason as sent, {@code location} empty when there is none. */
+    public record Answer(int code, String status, String location, String body) {
+        boolean isRedirect() {
+            return !location.isEmpty()
+                    && switch (code) {
+                        case 301, 302, 303, 307, 308 -> true;
+                        default -> false;
+                    };
+        }
+    }
+
+    /** Errors have the reason as Go's client words it. */
+    public Answer run() throws IOException, InterruptedException {
+        return run(ProxyEnvironment.OF_ENVIRONMENT);
+    }
+
+    Answer run(ProxyEnvironment proxies) throws IOException, InterruptedException {
+        boolean secure = url.scheme().equals("https");
+        if (!secure && !url.scheme().equals("http")) {
+            throw new IOException("unsupported protocol scheme \"" + url.scheme() + "\"");
+        }
+        if (url.authority().isEmpty()) {
+            throw new IOException("http: no Host in request URL");
+        }
+        String host = url.host().isEmpty() ? "localhost" : url.host();
+        if (url.port() > 65535) {
+            throw new IOException("dial tcp: address " + url.port() + ": invalid port");
+        }
+        GoUrl proxy = proxies.towards(url);
+        byte[] request = request(proxy == null || secure || isSocks(proxy) ? null : proxy);
+        try (Socket plain =
+                        proxy == null
+                                ? TcpDialer.connect(host, url.port(), left())
+                                : connect(proxy, host, secure);
+                Socket socket =
+                        secure ? CheckTls.wrap(plain, host, tls, left(), "http/1.1") : plain) {
+            // A write has no timeout, and the server may read nothing.
+            Thread.startVirtualThread(() -> send(socket, request));
+            var in = new BufferedInputStream(new DeadlineInputStream(socket), 2048);
+            return answer(in);
+        } catch (SocketTimeoutException e) {
+            throw new IOException(
+                    "context deadline exceeded (Client.Timeout exceeded while awaiting headers)",
+                    e);
+        } catch (SSLException e) {
+            throw new IOException("tls: " + e.getMessage(), e);
+        } catch (EOFException e) {
+            throw new IOException("EOF", e);
+        } catch (SocketException e) {
+            throw new IOException(TcpDialer.reason(e), e);
+        }
+    }
+
+    private static boolean isSocks(GoUrl proxy) {
+        return proxy.scheme().equals("socks5") || proxy.scheme().equals("socks5h");
+    }
+
+    /** Connects to a proxy. Opens a tunnel to the server for SOCKS5 and for HTTPS requests. */
+    private Socket connect(GoUrl proxy, String host, boolean secure)
+            throws IOException, InterruptedException {
+        boolean socks = isSocks(proxy);
+        if (!socks && !proxy.scheme().equals("http")) {
+            throw new IOException("proxyconnect tcp: unsupported scheme " + proxy.scheme());
+        }
+        TcpDialer.checkReach(host, left());
+        Socket socket = TcpDialer.connect(proxy.host(), proxy.port(), left());
+        try {
+            if (socks) {
+                Socks5.connect(
+                        new DeadlineInputStream(socket),
+                        socket.getOutputStream(),
+                        proxy.userInfo(),
+                        host,
+                        url.port());
+            } else if (secure) {
+                openTunnel(socket, proxy, IpAddresses.withPort(host, url.port()));
+            }
+            return socket;
+        } catch (IOException e) {
+            socket.close();
+            throw e;
+        }
+    }
+
+    private void openTunnel(Socket socket, GoUrl proxy, String server) throws IOException {
+        var head = new Http1RequestEncoder("CONNECT", server).add("Host", server);
+        head.add("Proxy-Authorization", proxy.authorization());
+        socket.getOutputStream().write(head.toBytes());
+        var response = Http1Response.read(new DeadlineInputStream(socket));
+        if (response.code() != 200) {
+            throw new IOException("proxy: " + response.status());
+        }
+    }
+
+    /** Returns whether gzip is requested and decoded transparently, by the rules of Go's client. */
+    private boolean requestsGzip() {
+        return !header.containsKey("Accept-Encoding")
+                && !header.containsKey("Range")
+                && !method.equals("HEAD");
+    }
+
+    private static void send(Socket socket, byte[] request) {
+        try {
+            socket.getOutputStream().write(request);
+        } catch (IOException e) {
+            // Reading fails too, or the server has answered without reading all.
+        }
+    }
+
+    private Duration left() throws SocketTimeoutException {
+        long left = deadline - System.nanoTime();
+        if (left <= 0) {
+            throw new SocketTimeoutException();
+        }
+        return Duration.ofNanos(left);
+    }
+
+    private byte[] request(@Nullable GoUrl proxy) throws IOException {
+        String server = proxy == null ? "" : "http://" + url.authority();
+        var text = new Http1RequestEncoder(method, server + url.target());
+        if (proxy != null) {
+            text.add("Proxy-Authorization", proxy.authorization());
+        }
+        if (!header.containsKey("Host")) {
+            text.add("Host", url.authority());
+        }
+        if (!header.containsKey("Authorization")) {
+            text.add("Authorization", url.authorization());
+        }
+        if (requestsGzip()) {
+            text.add("Accept-Encoding", "gzip");
+        }
+        text.addAll(header).add("Connection", "close");
+        byte[] content = body.getBytes(StandardCharsets.UTF_8);
+        if (content.length > 0 || method.equals("POST") || method.equals("PUT")) {
+            text.add("Content-Length", String.valueOf(content.length));
+        }
+        return ByteArrays.of(text.toBytes(), content);
+    }
+
+    private Answer answer(InputStream in) throws IOException {
+        var response = Http1Response.read(in);
+        int code = response.code();
+        var output = new OutputTail(maxBytes);
+        if (!method.equals("HEAD") && code != 204 && code != 304) {
+            boolean gzip =
+                    requestsGzip() && response.field("Content-Encoding").equalsIgnoreCase("gzip");
+            try (InputStream content =
+                    gzip ? new GZIPInputStream(response.body()) : response.body()) {
+                byte[] buffer = new byte[2048];
+                for (int n = content.read(buffer);
+                        n >= 0;
+                        n = output.total() < MAX_BODY_BYTES ? content.read(buffer) : -1) {
+                    output.write(buffer, n);
+                }
+            } catch (IOException e) {
+                // The status counts: the body may be a stream without an end.
+            }
+        }
+        return new Answer(code, response.status(), response.field("Location"), output.text());
+    }
+
+    /** Reads of a socket that end at the exchange's deadline, however slowly the bytes drip. */
+    private final class DeadlineInputStream extends InputStream {
+        private final Socket socket;
+        private final InputStream in;
+
+        DeadlineInputStream(Socket socket) throws IOException {
+            this.socket = socket;
+            this.in = socket.getInputStream();
+        }
+
+        @Override
+        public int read() throws IOException {
+            byte[] one = new byte[1];
+            return read(one, 0, 1) < 0 ? -1 : one[0] & 0xFF;
+        }
+
+        @Override
+        public int read(byte[] bytes, int offset, int length) throws IOException {
+            socket.setSoTimeout(Math.clamp(left().toMillis(), 1, Integer.MAX_VALUE));
+            return in.read(bytes, offset, length);
+        }
+    }
+}

@@ -1,0 +1,76 @@
+package registry.agent.check;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import registry.common.net.GoUrl;
+import registry.common.net.HostPort;
+import registry.common.net.IpAddresses;
+import registry.common.net.IpNetwork;
+
+/**
+ * The proxies that the environment names, and the servers that are asked without one. Source:
+ * pkg.go.dev/golang.org/x/net/http/httpproxy
+ */
+record ProxyEnvironment(String http, String https, List<String> exceptions) {
+    static final ProxyEnvironment OF_ENVIRONMENT = of(System.getenv());
+
+    static ProxyEnvironment of(Map<String, String> environment) {
+        return new ProxyEnvironment(
+                variable(environment, "HTTP_PROXY"),
+                variable(environment, "HTTPS_PROXY"),
+                List.of(variable(environment, "NO_PROXY").toLowerCase(Locale.ROOT).split(",")));
+    }
+
+    private static String variable(Map<String, String> environment, String name) {
+        String value = environment.getOrDefault(name, "");
+        return value.isEmpty()
+                ? environment.getOrDefault(name.toLowerCase(Locale.ROOT), "")
+                : value;
+    }
+
+    /** The proxy on the way to a server; null for none, as for this machine. */
+    @Nullable GoUrl towards(GoUrl server) {
+        String proxy = server.scheme().equals("https") ? https : http;
+        String host = server.host().toLowerCase(Locale.ROOT);
+        InetAddress address = IpAddresses.isIp(host) ? InetAddress.ofLiteral(host) : null;
+        boolean direct =
+                proxy.isEmpty()
+                        || host.isEmpty()
+                        || host.equals("localhost")
+                        || address != null && address.isLoopbackAddress()
+                        || exceptions.stream()
+                                .anyMatch(
+                                        each -> covers(each.strip(), host, address, server.port()));
+        return direct ? null : GoUrl.parse(proxy.contains("://") ? proxy : "http://" + proxy);
+    }
+
+    private static boolean covers(
+            String exception, String host, @Nullable InetAddress address, int port) {
+        if (exception.isEmpty() || exception.equals("*")) {
+            return !exception.isEmpty();
+        }
+        try {
+            if (exception.contains("/")) {
+                return address != null && IpNetwork.parse(exception).contains(address);
+            }
+            HostPort named = HostPort.parse(exception, port);
+            String name = named.host();
+            if (named.port() != port) {
+                return false;
+            }
+            if (IpAddresses.isIp(name)) {
+                return InetAddress.ofLiteral(name).equals(address);
+            }
+            String domain = name.startsWith("*.") ? name.substring(1) : name;
+            return domain.startsWith(".")
+                    ? host.endsWith(domain)
+                    : host.equals(domain) || host.endsWith("." + domain);
+        } catch (IOException | IllegalArgumentException e) {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,62 @@
+package registry.agent.check;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import registry.api.ApiException;
+import registry.api.HealthCheck;
+import registry.api.json.Json;
+import registry.rpc.ApiResponse;
+import registry.rpc.ServerRequest;
+
+/**
+ * An alias of another node or of a service there. A run ends when the checks of that node have
+ * changed since the last one.
+ */
+final class RemoteAliasCheck implements Check {
+    private static final Duration HOLD = Duration.ofMinutes(5);
+
+    private long index;
+
+    @Override
+    public CheckResult run(Context with) throws InterruptedException {
+        try {
+            ApiResponse reply = ask(with, "GET /v1/health/node/", index);
+            index = reply.index() < index ? 0 : reply.index();
+            return judge(with, reply);
+        } catch (ApiException e) {
+            index = 0;
+            return CheckResult.critical("Failure checking aliased node or service: " + e.text());
+        }
+    }
+
+    private static CheckResult judge(Context with, ApiResponse reply) throws InterruptedException {
+        String service = with.definition().aliasService();
+        List<HealthCheck> checks = List.of(Json.read(reply.body(), HealthCheck[].class));
+        boolean exists =
+                checks.stream().anyMatch(check -> check.serviceId().equalsIgnoreCase(service))
+                        || !service.isEmpty() && isRegistered(with, service);
+        // The servers have already removed the checks that the token may not read.
+        return AliasCheck.judge(with.definition().aliasNode(), service, checks, exists, _ -> true);
+    }
+
+    private static boolean isRegistered(Context with, String service) throws InterruptedException {
+        JsonNode services =
+                Json.tree(ask(with, "GET /v1/catalog/node-services/", 0).body()).path("Services");
+        for (JsonNode candidate : services) {
+            if (candidate.path("ID").asText().equalsIgnoreCase(service)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static ApiResponse ask(Context with, String method, long minIndex)
+            throws InterruptedException {
+        return with.servers()
+                .read(
+                        ServerRequest.now(method, with.definition().aliasNode(), Map.of())
+                                .waiting(minIndex, HOLD));
+    }
+}

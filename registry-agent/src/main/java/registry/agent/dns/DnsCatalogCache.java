@@ -1,0 +1,335 @@
+package registry.agent.dns;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import registry.agent.config.AgentConfig;
+import registry.agent.rpc.AgentCache;
+import registry.agent.rpc.FailoverServerClient;
+import registry.api.ApiException;
+import registry.api.HealthCheck;
+import registry.api.Node;
+import registry.api.PreparedQuery;
+import registry.api.ServiceEntry;
+import registry.api.json.GoDuration;
+import registry.api.json.Json;
+import registry.api.json.Strings;
+import registry.common.net.IpAddresses;
+import registry.common.util.BoundedCache;
+import registry.rpc.ApiResponse;
+import registry.rpc.Consistency;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+import registry.server.rpc.ServerRoute;
+
+/**
+ * What DNS reads of the catalogue. What was parsed is kept with its index: while that stands, the
+ * answer is the same.
+ */
+final class DnsCatalogCache {
+    /** An entry counts as much as the response that it was parsed from. */
+    private static final long MAX_CACHED_BYTES = Runtime.getRuntime().maxMemory() / 16;
+
+    private record Key(String method, String name, String zone) {}
+
+    private record Cached(long index, Object value) {}
+
+    private record QueryAnswer(String service, List<ServiceEntry> nodes, PreparedQuery.Dns dns) {}
+
+    /**
+     * What a prepared query found.
+     *
+     * @param ttl of its own, else of the service
+     */
+    record QueryResult(List<DnsInstance> instances, long ttl) {}
+
+    private record Nodes(List<String> names, Map<String, String> byAddress) {}
+
+    private static final Duration LIMIT = Duration.ofSeconds(5);
+
+    /** A resolver must not wait long for a datacenter that is away. */
+    private static final Duration FAR_LIMIT = Duration.ofSeconds(2);
+
+    private final ServerClient serverClient;
+    private final AgentConfig.Dns config;
+    private final boolean mayWait;
+    private final boolean isFar;
+    private final AgentCache lastAnswers = new AgentCache();
+    private final Map<String, DnsCatalogCache> datacenters = new ConcurrentHashMap<>();
+    private final BoundedCache<Key, Cached> cache = new BoundedCache<>(MAX_CACHED_BYTES);
+
+    // Guarded by this: names of services by address, and when they began to be read.
+    private Map<String, String> addresses = Map.of();
+    private long addressesRead = System.nanoTime();
+
+    /**
+     * @param mayWait false for a thread that must not: then only what is in memory is read, and all
+     *     else fails with {@link WouldBlockException}
+     */
+    DnsCatalogCache(ServerClient serverClient, AgentConfig.Dns config, boolean mayWait) {
+        this(serverClient, config, mayWait, false);
+    }
+
+    private DnsCatalogCache(
+            ServerClient serverClient, AgentConfig.Dns config, boolean mayWait, boolean isFar) {
+        this.serverClient = serverClient;
+        this.config = config;
+        this.mayWait = mayWait;
+        this.isFar = isFar;
+    }
+
+    /** Whether there is another datacenter of that name. */
+    boolean isDatacenter(String name) {
+        return FailoverServerClient.isKnown(serverClient, name);
+    }
+
+    /**
+     * Returns when there is no other datacenter of that name.
+     *
+     * @throws ApiException while there may be one: servers that have just started have not found
+     *     those that are away
+     */
+    void checkUnknown(String datacenter) {
+        if (!mayWait) {
+            throw WouldBlockException.INSTANCE;
+        }
+        try {
+            new DnsCatalogCache(serverClient.in(datacenter), config, true, true).nodes();
+        } catch (ApiException e) {
+            if (e.kind() != ApiException.Kind.REFUSED) {
+                throw e;
+            }
+        }
+    }
+
+    DnsCatalogCache in(String datacenter) {
+        return datacenters.computeIfAbsent(
+                datacenter,
+                name -> new DnsCatalogCache(serverClient.in(name), config, mayWait, true));
+    }
+
+    /** Seconds that answers about a service live: of its name, else of its longest prefix set. */
+    long ttl(String service) {
+        String name = service.toLowerCase(Locale.ROOT);
+        Duration exact = config.serviceTtl().get(name);
+        if (exact != null) {
+            return exact.toSeconds();
+        }
+        return config.serviceTtl().entrySet().stream()
+                .filter(entry -> entry.getKey().endsWith("*"))
+                .filter(entry ->
+                        name.startsWith(entry.getKey().substring(0, entry.getKey().length() - 1)))
+                .max(Comparator.comparingInt(entry -> entry.getKey().length()))
+                .map(Map.Entry::getValue)
+                .orElse(Duration.ZERO)
+                .toSeconds();
+    }
+
+    /** The instances that are not critical. */
+    List<DnsInstance> instances(String service, String zone) {
+        ApiResponse reply = ask("GET /v1/health/service/", service);
+        return parsed(
+                new Key("GET /v1/health/service/", service, zone),
+                reply,
+                () -> {
+                    var entries =
+                            new ArrayList<>(List.of(Json.read(reply.body(), ServiceEntry[].class)));
+                    entries.removeIf(DnsCatalogCache::isCritical);
+                    return instances(entries, zone, ttl(service));
+                });
+    }
+
+    private static boolean isCritical(ServiceEntry entry) {
+        return entry.checks().stream()
+                .anyMatch(check -> check.status().equals(HealthCheck.CRITICAL));
+    }
+
+    private List<DnsInstance> instances(List<ServiceEntry> entries, String zone, long ttl) {
+        var all = new ArrayList<DnsInstance>();
+        for (ServiceEntry entry : entries) {
+            DnsInstance dnsInstance = DnsInstance.of(entry, zone, ttl, config.nodeMetaTxt());
+            if (dnsInstance != null) {
+                all.add(dnsInstance);
+            }
+        }
+        return List.copyOf(all);
+    }
+
+    /** Executes a prepared query; an unknown one finds nothing. */
+    QueryResult run(String query, String node, DnsPeer dnsClient, String zone) {
+        Map<String, List<String>> params =
+                Map.of(
+                        ServerRoute.AGENT,
+                        List.of(node),
+                        ServerRoute.ADDRESS,
+                        List.of(IpAddresses.shortest(dnsClient.address())));
+        ApiResponse reply;
+        try {
+            reply = ask(ServerRequest.QUERY_EXECUTE, query, params);
+        } catch (ApiException e) {
+            if (e.kind() == ApiException.Kind.NOT_FOUND) {
+                return new QueryResult(List.of(), 0);
+            }
+            throw e;
+        }
+        QueryAnswer answer = Json.read(reply.body(), QueryAnswer.class);
+        long ttl =
+                answer.dns().ttl().isEmpty()
+                        ? ttl(answer.service())
+                        : GoDuration.parse(answer.dns().ttl()).toSeconds();
+        return new QueryResult(instances(answer.nodes(), zone, ttl), ttl);
+    }
+
+    @Nullable Node node(String name) {
+        ApiResponse reply = ask("GET /v1/catalog/node/", name);
+        return parsed(
+                new Key("GET /v1/catalog/node/", name, ""),
+                reply,
+                () -> {
+                    JsonNode node = reply.found() ? Json.tree(reply.body()).get("Node") : null;
+                    return node == null || !node.isObject()
+                            ? null
+                            : Json.read(Json.write(node), Node.class);
+                });
+    }
+
+    /** Whether a node's name ends with these labels and has more before them. */
+    boolean hasNodeBelow(String labels) {
+        return isSuffix(labels, nodes().names());
+    }
+
+    /** Whether a prepared query's name ends with these labels and has more before them. */
+    boolean hasQueryBelow(String labels) {
+        ApiResponse reply = ask("GET /v1/query", "");
+        var names = new ArrayList<String>();
+        Json.tree(reply.body()).forEach(query -> names.add(query.path("Name").asText()));
+        return isSuffix(labels, names);
+    }
+
+    private static boolean isSuffix(String labels, Collection<String> names) {
+        String end = "." + labels;
+        return names.stream()
+                .anyMatch(name ->
+                        name.regionMatches(
+                                true, name.length() - end.length(), end, 0, end.length()));
+    }
+
+    /** Names of nodes by their address. */
+    Map<String, String> nodeAddresses() {
+        return nodes().byAddress();
+    }
+
+    private Nodes nodes() {
+        ApiResponse reply = ask("GET /v1/catalog/nodes", "");
+        return parsed(
+                new Key("GET /v1/catalog/nodes", "", ""),
+                reply,
+                () -> {
+                    var names = new ArrayList<String>();
+                    var byAddress = new HashMap<String, String>();
+                    for (Node node : Json.read(reply.body(), Node[].class)) {
+                        names.add(node.node());
+                        put(byAddress, node.address(), node.node());
+                    }
+                    return new Nodes(names, byAddress);
+                });
+    }
+
+    /**
+     * Names of services by the addresses that their instances have of their own. One thread reads
+     * all instances, for all that have asked before it began.
+     */
+    Map<String, String> serviceAddresses() {
+        long asked = System.nanoTime();
+        synchronized (this) {
+            if (addressesRead - asked < 0) {
+                long began = System.nanoTime();
+                ApiResponse nodes = ask("GET /v1/internal/ui/nodes", "");
+                var names = new HashMap<String, String>();
+                for (JsonNode node : Json.tree(nodes.body())) {
+                    for (JsonNode service : node.path("Services")) {
+                        put(
+                                names,
+                                service.path("Address").asText(),
+                                service.path("Service").asText());
+                    }
+                }
+                addresses = names;
+                addressesRead = began;
+            }
+            return addresses;
+        }
+    }
+
+    private static void put(Map<String, String> names, String address, String name) {
+        byte[] ip = DnsNames.address(address);
+        if (ip != null) {
+            names.putIfAbsent(DnsNames.hex(ip), name);
+        }
+    }
+
+    /** What was parsed of the same index, or is now. A method's values are of one type. */
+    @SuppressWarnings("unchecked")
+    private <T extends @Nullable Object> T parsed(Key key, ApiResponse reply, Supplier<T> parse) {
+        Cached before = cache.get(key);
+        if (before != null && before.index() == reply.index()) {
+            return (T) before.value();
+        }
+        T value = parse.get();
+        // Questions for names that do not exist must not fill the memory.
+        if (value != null && !(value instanceof List<?> list && list.isEmpty())) {
+            long keyBytes = Strings.heapBytes(key.name()) + Strings.heapBytes(key.zone());
+            cache.put(key, new Cached(reply.index(), value), keyBytes + reply.body().length);
+        }
+        return value;
+    }
+
+    private ApiResponse ask(String method, String name) {
+        return ask(method, name, Map.of());
+    }
+
+    private ApiResponse ask(String method, String name, Map<String, List<String>> params) {
+        if (!config.allowStale()) {
+            return ask(method, name, params, Consistency.DEFAULT);
+        }
+        ApiResponse reply = ask(method, name, params, Consistency.STALE);
+        return isTooOld(reply) ? ask(method, name, params, Consistency.DEFAULT) : reply;
+    }
+
+    private boolean isTooOld(ApiResponse reply) {
+        return reply.lastContactMillis() > config.maxStale().toMillis();
+    }
+
+    private ApiResponse ask(
+            String method, String name, Map<String, List<String>> params, Consistency consistency) {
+        var request = ServerRequest.now(method, name, params).with(consistency);
+        boolean mayBeCached = isFar && consistency == Consistency.STALE;
+        ApiResponse now = mayBeCached ? lastAnswers.find(request) : serverClient.readNow(request);
+        if (now != null && !(mayBeCached && isTooOld(now))) {
+            return now;
+        }
+        if (!mayWait) {
+            throw WouldBlockException.INSTANCE;
+        }
+        try {
+            ApiResponse reply = serverClient.read(request, isFar ? FAR_LIMIT : LIMIT);
+            // Questions for names that do not exist must not take the place of others.
+            if (mayBeCached && reply.body().length > "[]\n".length()) {
+                lastAnswers.keep(null, serverClient, request, reply);
+            }
+            return reply;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new ApiException(ApiException.Kind.INTERNAL, "interrupted", e);
+        }
+    }
+}

@@ -1,0 +1,255 @@
+package registry.agent.dns;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.xbill.DNS.DClass;
+import org.xbill.DNS.Flags;
+import org.xbill.DNS.Header;
+import org.xbill.DNS.Message;
+import org.xbill.DNS.Name;
+import org.xbill.DNS.Opcode;
+import org.xbill.DNS.PTRRecord;
+import org.xbill.DNS.Rcode;
+import org.xbill.DNS.Record;
+import org.xbill.DNS.Section;
+import org.xbill.DNS.Type;
+import registry.agent.config.AgentConfig;
+import registry.agent.config.AgentConfig.Dns;
+import registry.agent.metrics.Metrics;
+import registry.agent.metrics.Series;
+import registry.api.ApiException;
+import registry.rpc.ServerClient;
+
+/**
+ * Answers messages, whatever they came through: names of the domain by its {@link
+ * AuthoritativeAnswers}, addresses by the catalogue, all else by recursors. Source: Consul 1.9.8
+ */
+final class DnsQueryHandler {
+    private static final Logger log = LoggerFactory.getLogger(DnsQueryHandler.class);
+    private static final int MAX_CNAMES = 3;
+    private static final int MAX_RECORDS = 9;
+
+    private final Dns config;
+    private final boolean mayWait;
+    private final DnsCatalogCache reads;
+    private final Recursors recursors;
+    private final List<AuthoritativeAnswers> zones;
+    private final Series domainQueries;
+    private final Series ptrQueries;
+
+    /**
+     * @param mayWait whether it may ask other servers; if not, it throws {@link
+     *     WouldBlockException} instead
+     */
+    DnsQueryHandler(
+            AgentConfig config, ServerClient serverClient, Metrics metrics, boolean mayWait) {
+        this.config = config.dns();
+        this.mayWait = mayWait;
+        domainQueries = metrics.sample("dns.domain_query");
+        ptrQueries = metrics.sample("dns.ptr_query");
+        reads = new DnsCatalogCache(serverClient, this.config, mayWait);
+        recursors =
+                new Recursors(
+                        this.config.recursors(),
+                        this.config.randomRecursors(),
+                        this.config.recursorTimeout());
+        zones =
+                Stream.of(this.config.domain(), this.config.altDomain())
+                        .distinct()
+                        .filter(domain -> !domain.isEmpty())
+                        .map(domain ->
+                                new AuthoritativeAnswers(
+                                        config,
+                                        config.node().datacenter(),
+                                        domain,
+                                        DnsNames.ofValid(domain),
+                                        reads,
+                                        this::follow))
+                        .toList();
+    }
+
+    /**
+     * The answer to a message; null for what deserves none.
+     *
+     * @param tcp false for UDP
+     * @throws WouldBlockException when it would have to wait, and may not
+     */
+    byte @Nullable [] answer(byte[] packet, boolean tcp, DnsPeer client) {
+        long begin = System.nanoTime();
+        Message query;
+        try {
+            query = parse(packet);
+        } catch (IOException | RuntimeException e) {
+            return null;
+        }
+        Record question = query.getQuestion();
+        if (query.getHeader().getFlag(Flags.QR) || question == null) {
+            return null;
+        }
+        ResponseTruncator sizeLimit =
+                tcp
+                        ? ResponseTruncator.tcp(question.getType())
+                        : ResponseTruncator.udp(query, packet.length, client, config);
+        if (query.getHeader().getOpcode() != Opcode.QUERY
+                || query.getHeader().getCount(Section.QUESTION) != 1) {
+            return sizeLimit.encode(query, new ResponseBuilder(Rcode.NOTIMP, false), config);
+        }
+        try {
+            AuthoritativeAnswers zone = zoneOf(question.getName());
+            if (zone == null) {
+                return outside(query, question, tcp, sizeLimit, client);
+            }
+            var asked =
+                    new AuthoritativeAnswers.Asked(
+                            question.getName(), question.getType(), sizeLimit, client, 0);
+            byte[] answer = sizeLimit.encode(query, zone.answer(asked), config);
+            domainQueries.measureSince(begin);
+            return answer;
+        } catch (ApiException e) {
+            log.debug("dns: no answer: name={} error={}", question.getName(), e.text());
+            return sizeLimit.encode(query, new ResponseBuilder(Rcode.SERVFAIL, false), config);
+        }
+    }
+
+    /**
+     * A query has few records, its question among them. Thousands, with names that are long chains
+     * of compression pointers, would take a second to read.
+     */
+    private static Message parse(byte[] packet) throws IOException {
+        var header = new Header(packet);
+        int records =
+                header.getCount(Section.QUESTION)
+                        + header.getCount(Section.ANSWER)
+                        + header.getCount(Section.AUTHORITY)
+                        + header.getCount(Section.ADDITIONAL);
+        if (records > MAX_RECORDS) {
+            throw new IOException("too many records for a query");
+        }
+        return new Message(packet);
+    }
+
+    /** The answer to a question that could not be answered for a defect of this program. */
+    byte @Nullable [] broken(byte[] packet) {
+        try {
+            var failed = new ResponseBuilder(Rcode.SERVFAIL, false);
+            return ResponseTruncator.tcp(Type.A).encode(parse(packet), failed, config);
+        } catch (IOException | RuntimeException e) {
+            return null;
+        }
+    }
+
+    private @Nullable AuthoritativeAnswers zoneOf(Name name) {
+        return zones.stream().filter(zone -> name.subdomain(zone.name())).findFirst().orElse(null);
+    }
+
+    private byte[] outside(
+            Message query,
+            Record question,
+            boolean tcp,
+            ResponseTruncator sizeLimit,
+            DnsPeer client) {
+        DnsNames.Reverse reverse = DnsNames.reverse(DnsNames.labels(question.getName()));
+        ResponseBuilder own = reverse == null ? null : reverse(question, reverse);
+        if (own != null && !own.groups.isEmpty()) {
+            return sizeLimit.encode(query, own, config);
+        }
+        if (recursors.any()) {
+            Message answer = forward(query, tcp, client);
+            if (answer != null && (own == null || answer.getRcode() != Rcode.NXDOMAIN)) {
+                return answer.toWire(sizeLimit.bytes());
+            }
+        }
+        if (own == null) {
+            own =
+                    recursors.any()
+                            ? new ResponseBuilder(Rcode.SERVFAIL, false)
+                            : reverse == null
+                                    ? new ResponseBuilder(Rcode.REFUSED, false)
+                                    : zones.getFirst().missing();
+        }
+        return sizeLimit.encode(query, own, config);
+    }
+
+    /**
+     * The name of a node or a service by its address; an answer without records when the name
+     * exists otherwise, null when it does not.
+     */
+    private @Nullable ResponseBuilder reverse(Record question, DnsNames.Reverse reverse) {
+        long begin = System.nanoTime();
+        Name target = target(reads.nodeAddresses(), reverse, "node");
+        if (target == null) {
+            if (!mayWait) {
+                // All instances are read.
+                throw WouldBlockException.ELSEWHERE;
+            }
+            target = target(reads.serviceAddresses(), reverse, "service");
+        }
+        ptrQueries.measureSince(begin);
+        if (target == null) {
+            return null;
+        }
+        boolean asked = question.getType() == Type.PTR || question.getType() == Type.ANY;
+        if (!reverse.isWhole() || !asked) {
+            return zones.getFirst().empty();
+        }
+        var response = new ResponseBuilder();
+        response.add(
+                new PTRRecord(question.getName(), DClass.IN, config.nodeTtl().toSeconds(), target));
+        return response;
+    }
+
+    private @Nullable Name target(
+            Map<String, String> byAddress, DnsNames.Reverse reverse, String keyword) {
+        String name =
+                reverse.isWhole()
+                        ? byAddress.get(reverse.digits())
+                        : byAddress.keySet().stream()
+                                .filter(reverse::covers)
+                                .findAny()
+                                .map(byAddress::get)
+                                .orElse(null);
+        return name == null ? null : DnsNames.of(name, keyword, zones.getFirst().ofDatacenter());
+    }
+
+    /** The addresses of a host name: from the catalogue, or from the recursors. */
+    private List<Record> follow(RecordTarget target, AuthoritativeAnswers.Asked asked) {
+        Name host = target.host();
+        if (host == null || asked.depth() >= MAX_CNAMES || asked.type() == Type.CNAME) {
+            return List.of();
+        }
+        int type =
+                switch (asked.type()) {
+                    case Type.ANY, Type.TXT, Type.SRV -> Type.A;
+                    default -> asked.type();
+                };
+        AuthoritativeAnswers zone = zoneOf(host);
+        if (zone != null) {
+            var next =
+                    new AuthoritativeAnswers.Asked(
+                            host,
+                            type,
+                            ResponseTruncator.tcp(type),
+                            asked.client(),
+                            asked.depth() + 1);
+            return zone.answer(next).groups.stream().map(ResponseBuilder.Group::answer).toList();
+        }
+        if (!recursors.any()) {
+            return List.of();
+        }
+        Message query = Message.newQuery(Record.newRecord(host, type, DClass.IN));
+        Message answer = forward(query, false, asked.client());
+        return answer == null ? List.of() : answer.getSection(Section.ANSWER);
+    }
+
+    private @Nullable Message forward(Message query, boolean tcp, DnsPeer client) {
+        if (!mayWait) {
+            throw WouldBlockException.ELSEWHERE;
+        }
+        return recursors.ask(query, tcp, client.address());
+    }
+}

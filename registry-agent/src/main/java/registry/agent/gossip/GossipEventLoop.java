@@ -1,0 +1,235 @@
+package registry.agent.gossip;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.SECONDS;
+
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import org.jgroups.Address;
+import org.jgroups.BytesMessage;
+import org.jgroups.Event;
+import org.jgroups.Message;
+import org.jgroups.stack.IpAddress;
+import org.jgroups.stack.Protocol;
+import org.jspecify.annotations.Nullable;
+import registry.api.json.Json;
+import registry.common.os.ListenException;
+
+/**
+ * The layer of the JGroups stack above {@link GossipTcp}, in the place of JGroups' own group
+ * membership. {@link MembershipProtocol} decides what it does: the thread {@code gossip} passes it
+ * what arrives, one by one, and ticks in time.
+ */
+final class GossipEventLoop extends Protocol {
+    /** The maximum size of the received messages that wait for the protocol's thread. */
+    private static final int MAX_QUEUED_BYTES = 2 * GossipTcp.MAX_BYTES;
+
+    /** The approximate memory that a queued input needs in addition to its content. */
+    private static final int INPUT_OVERHEAD_BYTES = 256;
+
+    private final Semaphore queueSpace = new Semaphore(MAX_QUEUED_BYTES, true);
+    private final GossipConfig config;
+    private final MembershipProtocol membership;
+    private final Consumer<ProtocolAction.ForAgent> agent;
+    private final Queue<Task> tasks = new ConcurrentLinkedQueue<>();
+    private volatile @Nullable GossipUdp datagrams;
+    private volatile @Nullable Thread thread;
+
+    /**
+     * @param arrived by {@link #now}
+     * @param bytes the queue space to release after the input has been processed
+     */
+    private record Task(long arrived, ProtocolEvent input, int bytes) {}
+
+    /**
+     * @param agent takes the outputs that are not for the network; must not block
+     */
+    GossipEventLoop(
+            GossipConfig config,
+            MembershipProtocol membership,
+            Consumer<ProtocolAction.ForAgent> agent) {
+        this.config = config;
+        this.membership = membership;
+        this.agent = agent;
+    }
+
+    /** The clock of {@link MembershipProtocol}. */
+    static long now() {
+        return System.nanoTime() / 1_000_000;
+    }
+
+    /** The ID of a process, which is its address in JGroups. */
+    private static UUID process(Address address) {
+        var id = (org.jgroups.util.UUID) address;
+        return new UUID(id.getMostSignificantBits(), id.getLeastSignificantBits());
+    }
+
+    // Life
+
+    /**
+     * Returns when this node is a member.
+     *
+     * @throws ListenException when another program has the port for datagrams
+     */
+    @Override
+    public void start() throws ListenException {
+        datagrams = new GossipUdp(config, this::acceptDatagram);
+        step(now(), new ProtocolEvent.Tick(System.currentTimeMillis()));
+        Thread started = Thread.ofPlatform().daemon().name("gossip").unstarted(this::run);
+        thread = started;
+        started.start();
+    }
+
+    @Override
+    public void stop() {
+        Thread running = thread;
+        thread = null;
+        if (running != null) {
+            running.interrupt();
+        }
+        GossipUdp open = datagrams;
+        if (open != null) {
+            open.close();
+        }
+    }
+
+    private void run() {
+        while (thread == Thread.currentThread()) {
+            if (tasks.isEmpty()) {
+                LockSupport.parkNanos(MILLISECONDS.toNanos(membership.wakeAt() - now()));
+            }
+            // All messages that have arrived count before a tick decides who is silent.
+            long began = now();
+            Task task = tasks.poll();
+            while (task != null) {
+                step(Math.max(membership.time(), task.arrived()), task.input());
+                queueSpace.release(task.bytes());
+                task = task.arrived() < began ? tasks.poll() : null;
+            }
+            if (now() >= membership.wakeAt()) {
+                step(now(), new ProtocolEvent.Tick(System.currentTimeMillis()));
+            }
+        }
+    }
+
+    private void step(long now, ProtocolEvent input) {
+        try {
+            for (ProtocolAction output : membership.step(now, input)) {
+                try {
+                    act(output);
+                } catch (RuntimeException e) {
+                    log.warn("gossip output failed: output=" + output, e);
+                }
+            }
+        } catch (RuntimeException e) {
+            log.error("gossip input failed: type=" + input.getClass().getSimpleName(), e);
+        }
+    }
+
+    // What arrives
+
+    /** Queues an input; before {@link #start}, too. Heartbeats can wait for the next tick. */
+    void accept(ProtocolEvent input) {
+        enqueue(input, 0);
+    }
+
+    /** Queues a datagram, or drops it if the queue is full. */
+    private void acceptDatagram(ProtocolEvent input) {
+        if (queueSpace.tryAcquire(INPUT_OVERHEAD_BYTES)) {
+            enqueue(input, INPUT_OVERHEAD_BYTES);
+        }
+    }
+
+    private void enqueue(ProtocolEvent input, int bytes) {
+        tasks.add(new Task(now(), input, bytes));
+        if (!(input instanceof ProtocolEvent.Packet(Datagram datagram, var from))
+                || datagram.kind() != Datagram.Kind.HEARTBEAT) {
+            LockSupport.unpark(thread);
+        }
+    }
+
+    /** Queues a message. While the queue is full, this blocks the connection that sent it. */
+    @Override
+    public @Nullable Object up(Message message) {
+        int bytes = message.getLength() + INPUT_OVERHEAD_BYTES;
+        try {
+            while (!queueSpace.tryAcquire(bytes, 1, SECONDS)) {
+                if (thread == null) {
+                    return null;
+                }
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return null;
+        }
+        UUID from = process(message.getSrc());
+        try {
+            enqueue(decode(from, message), bytes);
+        } catch (RuntimeException e) {
+            queueSpace.release(bytes);
+            log.warn("unreadable gossip message: from=%s bytes=%d", from, message.getLength());
+        }
+        return null;
+    }
+
+    static ProtocolEvent decode(UUID from, Message message) {
+        byte[] bytes = message.getArray();
+        return message.getLength() == 1
+                ? new ProtocolEvent.Ping(from, bytes[message.getOffset()] != 0)
+                : new ProtocolEvent.Message(
+                        from,
+                        Json.read(
+                                bytes,
+                                message.getOffset(),
+                                message.getLength(),
+                                GossipMessage.class));
+    }
+
+    @Override
+    public @Nullable Object up(Event event) {
+        switch (event.getType()) {
+            case GossipTcp.CLOSED -> accept(new ProtocolEvent.ConnectionLost(event.getArg()));
+            case GossipTcp.REFUSED -> accept(new ProtocolEvent.Refused(event.getArg()));
+            default -> up_prot.up(event);
+        }
+        return null;
+    }
+
+    // What is sent
+
+    private void act(ProtocolAction output) {
+        switch (output) {
+            case ProtocolAction.ForAgent wanted -> agent.accept(wanted);
+            case ProtocolAction.SendMessage tell -> tell(tell.to(), tell.message());
+            case ProtocolAction.Ping ping ->
+                    send(ping.to(), new byte[] {(byte) (ping.wantsAck() ? 1 : 0)});
+            case ProtocolAction.Disconnect dead ->
+                    this.<GossipTcp>getDownProtocol()
+                            .disconnect(
+                                    new IpAddress(dead.from().getAddress(), dead.from().getPort()));
+            case ProtocolAction.Send send -> datagrams().send(send.datagram(), send.to());
+        }
+    }
+
+    /** Only after {@link #start}. */
+    GossipUdp datagrams() {
+        return Objects.requireNonNull(datagrams);
+    }
+
+    /** Does not block. Any thread may call it. */
+    void tell(List<InetSocketAddress> to, GossipMessage message) {
+        byte[] body = Json.write(message);
+        to.forEach(each -> send(each, body));
+    }
+
+    private void send(InetSocketAddress to, byte[] content) {
+        down_prot.down(new BytesMessage(new IpAddress(to.getAddress(), to.getPort()), content));
+    }
+}

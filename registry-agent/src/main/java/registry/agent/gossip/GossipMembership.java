@@ -1,0 +1,652 @@
+package registry.agent.gossip;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.stream.Collectors.toSet;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.agent.config.AgentConfig;
+import registry.agent.gossip.encryption.GossipSockets;
+import registry.agent.gossip.encryption.IdentityProbe;
+import registry.api.ApiException;
+import registry.api.Member;
+import registry.api.Node;
+import registry.common.limit.LogRateLimiter;
+import registry.common.net.IpAddresses;
+import registry.common.os.ListenException;
+
+/**
+ * Gossip as the rest of the agent sees it: a member of the {@link GossipChannel}. Before it is
+ * opened nobody is known; what is published, and who listens, holds from then on, and what needs
+ * the others waits for it.
+ */
+public final class GossipMembership implements Membership {
+    private static final Logger log = LoggerFactory.getLogger(GossipMembership.class);
+    private static final Duration LEFT_KEPT = Duration.ofHours(24);
+    private static final long LEAVE_MILLIS = 5_000;
+
+    /**
+     * Between the first two attempts to join. The time doubles until it is {@code retry_interval}:
+     * agents that start together do not all listen at once.
+     */
+    private static final long FIRST_RETRY_MILLIS = 1_000;
+
+    /** The longest pause between join attempts while this agent knows no other live server. */
+    private static final long ALONE_RETRY_MILLIS = 8_000;
+
+    private static final long JOIN_NANOS = 5_000_000_000L;
+
+    /**
+     * The time that the startup waits for a server to acknowledge this node's first announcement.
+     */
+    private static final long ANNOUNCE_TIMEOUT_MILLIS = 1_000;
+
+    private final GossipConfig config;
+    private final AgentConfig.Gossip options;
+    private final UUID id = UUID.randomUUID();
+    private final MemberTable table;
+    private final MemberRecord first;
+    private final LocalNode node;
+    private final UserEvents events = new UserEvents();
+    private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
+    private final CompletableFuture<String> fatal = new CompletableFuture<>();
+    private final Deque<AutoCloseable> closing = new ArrayDeque<>();
+    private final RetryJoin seeds;
+    private final GossipSockets sockets;
+    private final JoinDialer dialer;
+    private final KeyringManager keyrings;
+    private final NameConflictResolver nameConflict = new NameConflictResolver();
+    private final GossipEventLoop protocol;
+    private final CompletableFuture<Void> opened = new CompletableFuture<>();
+    private final CompletableFuture<Void> hasLeft = new CompletableFuture<>();
+    private final CompletableFuture<Void> announced = new CompletableFuture<>();
+    private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofSeconds(30));
+
+    /** The current join addresses, each with the node that last responded there, if any. */
+    private final Map<String, Optional<MemberRecord>> joinResponses = new ConcurrentHashMap<>();
+
+    /** When the join addresses were last contacted, by {@link GossipEventLoop#now}. */
+    private volatile long lastJoinAttempt;
+
+    /** Whether the listeners know of the last change; many changes may come at once. */
+    private final AtomicBoolean changeTold = new AtomicBoolean(true);
+
+    /** Saves the members' addresses. While the disk hangs, only the newest task stays queued. */
+    private final ExecutorService memberFileWriter =
+            new ThreadPoolExecutor(
+                    0,
+                    1,
+                    0,
+                    MILLISECONDS,
+                    new ArrayBlockingQueue<>(1),
+                    Thread.ofPlatform().daemon().name("gossip-member-file").factory(),
+                    new ThreadPoolExecutor.DiscardOldestPolicy());
+
+    /** Notifies listeners and schedules join retries. Its tasks must not wait for the disk. */
+    private final ScheduledExecutorService chores =
+            Executors.newSingleThreadScheduledExecutor(
+                    Thread.ofPlatform().daemon().name("gossip-chores").factory());
+
+    /** Reads the last known members; {@link #open} opens the port. */
+    public GossipMembership(GossipConfig config) {
+        this.config = config;
+        this.options = config.options();
+        table = new MemberTable(options.reconnectTimeout().toMillis(), LEFT_KEPT.toMillis());
+        var names = new ArrayList<>(options.startJoin());
+        names.addAll(options.retryJoin());
+        seeds =
+                new RetryJoin(
+                        InetAddress::getAllByName,
+                        names,
+                        config.port(),
+                        config.memory(),
+                        config::isSelf);
+        first =
+                new MemberRecord(
+                        config.nodeId(),
+                        config.nodeName(),
+                        IpAddresses.shortest(config.advertiseAddress()),
+                        config.port(),
+                        config.server(),
+                        config.rpcPort(),
+                        config.tags(),
+                        new TreeMap<>(),
+                        id,
+                        seeds.incarnation(),
+                        0,
+                        State.STARTING,
+                        System.currentTimeMillis());
+        sockets = new GossipSockets(config.keyring());
+        dialer = new JoinDialer(seeds, sockets);
+        keyrings = new KeyringManager(config.keyring(), config.nodeName());
+        node = new LocalNode(first, new LocalClock(GossipEventLoop.now()), table, new Random());
+        protocol =
+                new GossipEventLoop(config, new MembershipProtocol(node, nameConflict), this::act);
+        sockets.onIdentityProbe(this::respondToProbe);
+        closing.push(chores::shutdownNow);
+        closing.push(memberFileWriter::shutdownNow);
+        closing.push(keyrings);
+    }
+
+    /**
+     * Whether addresses of other members are known, from the configuration or from before the last
+     * stop.
+     */
+    public boolean seeks() {
+        return seeds.hasOthers();
+    }
+
+    // Opening
+
+    /**
+     * Opens the port, learns the members of the cluster, and checks this node's name. Other members
+     * do not see this node before {@link #announce}.
+     *
+     * @throws IOException when the port can't be opened, when nobody of {@code startJoin} answers,
+     *     and when a member that is alive has this node's name or id; the message is for the user
+     */
+    public void open() throws IOException {
+        try {
+            connect();
+            awaitAcceptance();
+            opened.complete(null);
+        } catch (IOException | RuntimeException e) {
+            opened.completeExceptionally(e);
+            close();
+            throw e;
+        }
+    }
+
+    /**
+     * Opens on a thread of its own: finding the others takes seconds when all have just begun, and
+     * a server that knows its peers from its disk, or has none, need not wait for it.
+     *
+     * @throws IOException when the port is taken, before anything is written for a cluster
+     */
+    public void openInBackground() throws IOException {
+        requirePort();
+        Thread thread =
+                Thread.ofPlatform()
+                        .daemon()
+                        .name("gossip-open")
+                        .start(() -> {
+                            try {
+                                open();
+                            } catch (IOException | RuntimeException e) {
+                                log.debug("gossip not opened", e);
+                            }
+                        });
+        synchronized (closing) {
+            closing.push(thread::interrupt);
+        }
+    }
+
+    /**
+     * Waits for {@link #openInBackground}.
+     *
+     * @throws IOException as {@link #open}
+     */
+    public void awaitOpened() throws IOException {
+        try {
+            opened.join();
+        } catch (CompletionException e) {
+            if (e.getCause() instanceof IOException why) {
+                throw why;
+            }
+            throw e;
+        }
+    }
+
+    /**
+     * Makes this node a member that others can see. The agent calls this when its startup can no
+     * longer fail and its checks are running. Blocks until a server has acknowledged the
+     * announcement, for at most one second.
+     */
+    public void announce() {
+        protocol.accept(new ProtocolEvent.Started());
+        // Nodes that were starting at the same time have not seen each other yet.
+        contactSeeds();
+        announced.completeOnTimeout(null, ANNOUNCE_TIMEOUT_MILLIS, MILLISECONDS).join();
+    }
+
+    /**
+     * * Says why the port can't be opened, which JGroups does not.
+     *
+     * @throws ListenException when another program has it, or this machine has no such address
+     */
+    private void requirePort() throws ListenException {
+        InetAddress address = config.bindAddress();
+        try (var socket = new ServerSocket()) {
+            socket.bind(new InetSocketAddress(address, config.port()));
+        } catch (IOException e) {
+            throw new ListenException(
+                    "ports.serf_lan", "tcp", address.getHostAddress(), config.port(), e);
+        }
+    }
+
+    private void connect() throws IOException {
+        // The incarnation must be durable before other members learn it.
+        CompletableFuture<Void> kept = CompletableFuture.runAsync(seeds::write);
+        try {
+            var channel = new GossipChannel(config, id, sockets, protocol);
+            synchronized (closing) {
+                closing.push(channel);
+            }
+            kept.join();
+            channel.connect(GossipChannel.CLUSTER);
+        } catch (ListenException e) {
+            throw e;
+        } catch (Exception e) {
+            close(); // it may have the port itself
+            requirePort();
+            throw new IOException("gossip does not start: " + e, e);
+        }
+        joinAgain(FIRST_RETRY_MILLIS);
+        if (options.retryMax() > 0 && !options.retryJoin().isEmpty()) {
+            later(
+                    () -> {
+                        if (!nameConflict.hasMetOthers()) {
+                            fatal.complete(
+                                    "max join retry exhausted: nobody of retry_join has answered");
+                        }
+                    },
+                    options.retryInterval().toMillis() * options.retryMax());
+        }
+    }
+
+    /**
+     * Contacts the seeds with exponential backoff up to {@code retry_interval}, and remembers the
+     * current members. The backoff is limited while no other server is alive, so that replaced
+     * servers are found quickly.
+     */
+    private void joinAgain(long backoffMillis) {
+        List<MemberRecord> others =
+                table.all().stream()
+                        .filter(member -> member.lives() && !member.process().equals(id))
+                        .toList();
+        long limit = Math.max(1, options.retryInterval().toMillis());
+        boolean lacksServers =
+                others.isEmpty()
+                        || !config.server() && others.stream().noneMatch(MemberRecord::server);
+        if (backoffMillis <= ALONE_RETRY_MILLIS
+                || lacksServers
+                || GossipEventLoop.now() - lastJoinAttempt >= backoffMillis) {
+            contactSeeds();
+        }
+        if (!others.isEmpty() && ownRecord().state() == State.ALIVE && seeds.remember(others)) {
+            memberFileWriter.execute(seeds::write);
+        }
+        long pause = Math.min(Math.min(backoffMillis, limit), ALONE_RETRY_MILLIS);
+        later(() -> joinAgain(Math.min(2 * backoffMillis, limit)), pause);
+    }
+
+    private void contactSeeds() {
+        lastJoinAttempt = GossipEventLoop.now();
+        Thread.startVirtualThread(() -> {
+            List<Seed> all = seeds.seeds();
+            Set<String> joinAddresses =
+                    all.stream()
+                            .filter(Seed::isJoinAddress)
+                            .map(Seed::addressText)
+                            .collect(toSet());
+            joinResponses.keySet().retainAll(joinAddresses);
+            joinAddresses.forEach(address -> joinResponses.putIfAbsent(address, Optional.empty()));
+            protocol.accept(new ProtocolEvent.Seeds(all));
+        });
+    }
+
+    /** Returns the node at a join address, or null if none is known there. */
+    private @Nullable MemberRecord nodeAt(String joinAddress) {
+        return table.all().stream()
+                .filter(member ->
+                        member.lives()
+                                && joinAddress.equals(
+                                        IpAddresses.withPort(member.address(), member.port())))
+                .findFirst()
+                .or(() -> joinResponses.getOrDefault(joinAddress, Optional.empty()))
+                .orElse(null);
+    }
+
+    @Override
+    public Set<String> joinTargets() {
+        return joinResponses.keySet().stream()
+                .map(this::nodeAt)
+                .filter(Objects::nonNull)
+                .map(MemberRecord::id)
+                .collect(toSet());
+    }
+
+    @Override
+    public Optional<Peer> rival() {
+        return Optional.ofNullable(node.olderRival).map(MemberRecord::peer);
+    }
+
+    /**
+     * * Returns how many of the addresses do not belong to another datacenter.
+     *
+     * @throws ApiException with Consul's message if all of them do
+     */
+    private int requireSameDatacenter(List<Seed> joined) {
+        List<String> errors = new ArrayList<>();
+        for (Seed seed : joined) {
+            MemberRecord responder = nodeAt(seed.addressText());
+            if (responder != null && isOfOtherDatacenter(responder)) {
+                errors.add(
+                        "Failed to join %s: Member '%s' part of wrong datacenter '%s'"
+                                .formatted(
+                                        IpAddresses.shortest(seed.address().getAddress()),
+                                        responder.name(),
+                                        responder.datacenter()));
+            }
+        }
+        if (errors.size() == joined.size()) {
+            throw JoinDialer.failure(errors);
+        }
+        return joined.size() - errors.size();
+    }
+
+    private boolean isOfOtherDatacenter(MemberRecord member) {
+        return !member.datacenter().equals(first.datacenter());
+    }
+
+    private void awaitAcceptance() throws IOException {
+        try {
+            List<Seed> joined =
+                    options.startJoin().isEmpty() ? List.of() : dialer.all(options.startJoin());
+            awaitNameCheck();
+            if (!joined.isEmpty()) {
+                requireSameDatacenter(joined);
+            }
+        } catch (ApiException e) {
+            throw new IOException("failed to join: " + e.text(), e);
+        }
+    }
+
+    private void awaitNameCheck() throws IOException {
+        boolean others = seeks();
+        long since = GossipEventLoop.now();
+        while (!fatal.isDone() && !nameConflict.passes(GossipEventLoop.now(), others, since)) {
+            LockSupport.parkNanos(10_000_000);
+            if (Thread.currentThread().isInterrupted()) {
+                throw new IOException("interrupted");
+            }
+        }
+        if (fatal.isDone()) {
+            throw new IOException(fatal.join());
+        }
+    }
+
+    // What the protocol wants
+
+    private void act(ProtocolAction.ForAgent output) {
+        switch (output) {
+            case ProtocolAction.Changed changed -> {
+                if (changeTold.compareAndSet(true, false)) {
+                    later(this::onChanged, 0);
+                }
+            }
+            case ProtocolAction.Deliver news -> receive(news.message());
+            case ProtocolAction.JoinResponse(String address, MemberRecord responder) -> {
+                joinResponses.replace(address, Optional.of(responder));
+                later(this::onChanged, 0);
+            }
+            case ProtocolAction.WrongDatacenter(MemberRecord member) -> {
+                if (warnings.allows(member.address())) {
+                    log.warn(
+                            "rejected member of another datacenter: node={} address={} datacenter={} local_datacenter={}",
+                            member.name(),
+                            member.address(),
+                            member.datacenter(),
+                            first.datacenter());
+                }
+            }
+            case ProtocolAction.Announced _ -> announced.complete(null);
+            case ProtocolAction.Left left -> hasLeft.complete(null);
+            case ProtocolAction.GiveUp why -> fatal.complete(why.reason());
+            case ProtocolAction.Log line when line.isError() -> log.error("{}", line.line());
+            case ProtocolAction.Log line -> log.info("{}", line.line());
+        }
+    }
+
+    private void onChanged() {
+        changeTold.set(true);
+        listeners.forEach(listener -> later(listener, 0));
+    }
+
+    private void later(Runnable chore, long millis) {
+        try {
+            chores.schedule(chore, millis, MILLISECONDS);
+        } catch (RejectedExecutionException closed) {
+            log.trace("event after close");
+        }
+    }
+
+    private void receive(GossipMessage message) {
+        if (message.event() != null) {
+            events.add(message.event());
+        }
+        if (message.keyringAnswer() != null) {
+            keyrings.onAnswer(message.keyringAnswer());
+        }
+        MemberRecord asker = message.self();
+        if (message.keyringAsk() != null && asker != null && asker.at() != null) {
+            List<InetSocketAddress> to = List.of(asker.at());
+            keyrings.onAsk(message.keyringAsk())
+                    .thenAccept(answer ->
+                            protocol.tell(
+                                    to, GossipMessage.answer(answer).to(List.of(asker.id()))));
+        }
+    }
+
+    // Members
+
+    @Override
+    public boolean isJoining() {
+        return !opened.isDone();
+    }
+
+    @Override
+    public List<Peer> all() {
+        return table.shown().stream().map(MemberRecord::peer).toList();
+    }
+
+    /** The catalog has no gossip ports, so a node without a member record must use this node's. */
+    @Override
+    public ProbeResult probe(Node target) {
+        int port = table.find(target.node()).map(MemberRecord::port).orElse(config.port());
+        InetAddress host;
+        try {
+            host = InetAddress.ofLiteral(target.address());
+        } catch (IllegalArgumentException notAnIpAddress) {
+            return ProbeResult.NOT_FOUND;
+        }
+        IdentityProbe.Identity expected = identityInThisCluster(target.id());
+        // The port in a member record may be forged, so the usual port is tried as well.
+        if (port != config.port()
+                && IdentityProbe.send(
+                                new InetSocketAddress(host, config.port()),
+                                expected,
+                                config.keyring())
+                        == ProbeResult.RUNNING) {
+            return ProbeResult.RUNNING;
+        }
+        return IdentityProbe.send(new InetSocketAddress(host, port), expected, config.keyring());
+    }
+
+    private ProbeResult respondToProbe(IdentityProbe.Identity expected) {
+        if (!expected.matches(identityInThisCluster(config.nodeId()))) {
+            return ProbeResult.NOT_FOUND;
+        }
+        return ownRecord().state() == State.ALIVE ? ProbeResult.RUNNING : ProbeResult.AGENT_DOWN;
+    }
+
+    private IdentityProbe.Identity identityInThisCluster(String nodeId) {
+        MemberRecord own = ownRecord();
+        return new IdentityProbe.Identity(nodeId, own.datacenter(), own.peer().clusterId());
+    }
+
+    @Override
+    public List<Member> members() {
+        return table.shown().stream().map(MemberRecord::member).toList();
+    }
+
+    @Override
+    public Member self() {
+        return ownRecord().member();
+    }
+
+    @Override
+    public void onChange(Runnable listener) {
+        listeners.add(listener);
+    }
+
+    @Override
+    public void publish(SortedMap<String, String> facts) {
+        protocol.accept(new ProtocolEvent.Publish(facts));
+    }
+
+    @Override
+    public void onFatal(Consumer<String> listener) {
+        fatal.thenAccept(listener);
+    }
+
+    // Coming and going
+
+    @Override
+    public int join(List<String> addresses) {
+        opened.join();
+        List<Seed> reachable = dialer.all(addresses);
+        reachable.forEach(seed -> joinResponses.put(seed.addressText(), Optional.empty()));
+        protocol.accept(new ProtocolEvent.Seeds(reachable));
+        // Consul's join returns when the members are known; so does this, within a limit.
+        long deadline = System.nanoTime() + JOIN_NANOS;
+        while (System.nanoTime() < deadline && !reachable.stream().allMatch(this::isJoinFinished)) {
+            LockSupport.parkNanos(20_000_000);
+        }
+        return requireSameDatacenter(reachable);
+    }
+
+    private boolean isJoinFinished(Seed seed) {
+        MemberRecord responder = nodeAt(seed.addressText());
+        return responder != null
+                && (isOfOtherDatacenter(responder)
+                        || table.ofProcess(responder.process()).isPresent());
+    }
+
+    @Override
+    public void leave() {
+        opened.join();
+        protocol.accept(new ProtocolEvent.Leave());
+        hasLeft.completeOnTimeout(null, LEAVE_MILLIS, MILLISECONDS).join();
+        if (!options.rejoinAfterLeave()) {
+            seeds.remember(List.of());
+            seeds.write();
+        }
+    }
+
+    @Override
+    public void forceLeave(String node, boolean prune) {
+        opened.join();
+        if (table.find(node).filter(member -> !member.isPruned()).isEmpty()) {
+            throw ApiException.refused("agent: No node found with name '" + node + "'");
+        }
+        protocol.accept(new ProtocolEvent.ForceLeave(node, prune));
+    }
+
+    // Keyrings and events
+
+    @Override
+    public KeyringReport keyring(KeyringOp op, String key, boolean localOnly) {
+        opened.join();
+        Set<String> others =
+                table.all().stream()
+                        .filter(member -> !localOnly && member.state() == State.ALIVE)
+                        .map(MemberRecord::name)
+                        .filter(name -> !name.equals(config.nodeName()))
+                        .collect(toSet());
+        return keyrings.run(
+                op,
+                key,
+                others,
+                ask -> protocol.accept(new ProtocolEvent.Broadcast(GossipMessage.ask(ask))));
+    }
+
+    @Override
+    public void fire(UserEvent event) {
+        UserEvent timed = event.at(events.nextTime());
+        events.add(timed);
+        opened.join();
+        protocol.accept(new ProtocolEvent.Broadcast(GossipMessage.event(timed)));
+    }
+
+    @Override
+    public UserEvents events() {
+        return events;
+    }
+
+    /** What an operator has to open, where a firewall keeps datagrams away. */
+    public Optional<String> closedPort() {
+        String text =
+                "no UDP from other members, though they answer: open port %d for TCP and UDP, in both directions";
+        return node.lacksUdp ? Optional.of(text.formatted(config.port())) : Optional.empty();
+    }
+
+    /** What this node says of itself. */
+    MemberRecord ownRecord() {
+        return table.find(config.nodeName()).orElse(first);
+    }
+
+    /** For tests: what this node knows. */
+    MemberTable table() {
+        return table;
+    }
+
+    /** For tests: its part of the JGroups stack. */
+    GossipEventLoop protocol() {
+        return protocol;
+    }
+
+    @Override
+    public void close() {
+        synchronized (closing) {
+            while (!closing.isEmpty()) {
+                try {
+                    closing.pop().close();
+                } catch (Exception e) {
+                    log.debug("gossip not closed cleanly: error={}", e.toString());
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,94 @@
+package registry.agent.http;
+
+import java.net.InetAddress;
+import java.net.URI;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+import registry.agent.config.AgentConfig;
+import registry.common.client.BrowserDetector;
+import registry.common.net.IpNetwork;
+
+/**
+ * Access rules: {@code block_endpoints}, {@code allow_write_http_from}, and the restrictions for
+ * names of this agent and for browsers.
+ */
+final class HttpAccessRules {
+    private final List<String> blocked;
+    private final List<IpNetwork> writers;
+    private final AllowedHosts hosts;
+    private final @Nullable String trustedOrigin;
+
+    HttpAccessRules(AgentConfig agent) {
+        AgentConfig.HttpConfig config = agent.http();
+        blocked = List.copyOf(config.blockEndpoints());
+        writers = config.allowWriteHttpFrom();
+        hosts = new AllowedHosts(agent);
+        trustedOrigin = config.responseHeaders().get("Access-Control-Allow-Origin");
+    }
+
+    boolean blocks(String path) {
+        for (String prefix : blocked) {
+            if (path.startsWith(prefix)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Whether a client of that address may change anything. */
+    boolean mayWrite(@Nullable InetAddress client) {
+        if (writers.isEmpty() || client == null) {
+            return true;
+        }
+        return writers.stream().anyMatch(network -> network.contains(client));
+    }
+
+    /**
+     * Returns why the {@code Host} header of a request is rejected, or null if it is accepted.
+     *
+     * <p>In a DNS rebinding attack, a web page points its own domain name at the agent. The browser
+     * then treats the agent as the page's origin, and only {@code Host} reveals the attack. The
+     * check applies to all clients on loopback addresses, and elsewhere only to {@linkplain
+     * BrowserDetector browsers}.
+     *
+     * @param client null on a UNIX socket, which no page can reach
+     */
+    @Nullable String hostFault(
+            @Nullable InetAddress client, UnaryOperator<@Nullable String> headers) {
+        String host = hostOf(headers);
+        boolean known =
+                hosts.isOwn(host)
+                        || !BrowserDetector.sent(headers)
+                                && (client == null
+                                        || !client.isLoopbackAddress()
+                                        || AllowedHosts.isPrivate(host));
+        return known
+                ? null
+                : "Host \"" + host + "\" is no name of this agent, see http_config.allowed_hosts";
+    }
+
+    private static String hostOf(UnaryOperator<@Nullable String> headers) {
+        return Objects.requireNonNullElse(headers.apply("Host"), "localhost");
+    }
+
+    /** Returns whether a browser sent the request for a page of another, untrusted origin. */
+    boolean isCrossSite(UnaryOperator<@Nullable String> headers) {
+        String origin = headers.apply("Origin");
+        String site = headers.apply("Sec-Fetch-Site");
+        if (origin != null) {
+            return !origin.equals(trustedOrigin)
+                    && !hostOf(headers).equalsIgnoreCase(authorityOf(origin));
+        }
+        return site != null && !site.equals("same-origin") && !site.equals("none");
+    }
+
+    private static @Nullable String authorityOf(String origin) {
+        try {
+            return URI.create(origin).getRawAuthority();
+        } catch (IllegalArgumentException e) {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,107 @@
+package registry.agent.http;
+
+import java.time.Duration;
+import java.util.function.Supplier;
+import org.eclipse.jetty.server.Handler;
+import org.eclipse.jetty.server.Request;
+import org.eclipse.jetty.server.Response;
+import org.eclipse.jetty.util.Callback;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.agent.http.RouteMatch.Refused;
+import registry.agent.http.RouteMatch.Routed;
+import registry.api.json.GoDuration;
+import registry.rpc.ApiResponse;
+
+/**
+ * The first handler of every request. It rejects the request based on its headers, or starts an
+ * {@link Exchange}. It runs on a selector thread that serves many connections, so it must not
+ * block.
+ */
+final class RootHandler extends Handler.Abstract {
+    private static final Logger LOG = LoggerFactory.getLogger(RootHandler.class);
+
+    private final RequestRouter router;
+    private final PerClientConnectionLimiter connections;
+    private final Exchange.Services services;
+
+    RootHandler(
+            RequestRouter router,
+            PerClientConnectionLimiter connections,
+            Exchange.Services services) {
+        super(InvocationType.NON_BLOCKING);
+        this.router = router;
+        this.connections = connections;
+        this.services = services;
+    }
+
+    /** Who asks for what: the first question when data changes without a known reason. */
+    private static void log(Request request, Routed routed) {
+        if (LOG.isDebugEnabled()) {
+            String query = routed.request().query().without("token").encoded();
+            // Old clients put the secret of a token into the path.
+            boolean isAcl = routed.request().path().startsWith("/v1/acl/");
+            Request.addCompletionListener(
+                    request,
+                    failure ->
+                            LOG.debug(
+                                    "request finished: method={} url={}{} from={}:{} latency={}",
+                                    request.getMethod(),
+                                    isAcl ? routed.route().path() : routed.request().path(),
+                                    query.isEmpty() ? "" : "?" + query,
+                                    Request.getRemoteAddr(request),
+                                    Request.getRemotePort(request),
+                                    GoDuration.format(
+                                            Duration.ofNanos(
+                                                    System.nanoTime()
+                                                            - request.getBeginNanoTime()))));
+        }
+    }
+
+    @Override
+    public boolean handle(Request request, Response response, Callback callback) {
+        ApiResponse refusal = connections.refusal(request);
+        if (refusal != null) {
+            services.writer().send(request, response, callback, refusal);
+            return true;
+        }
+        dispatch(router.route(request), request, response, callback);
+        return true;
+    }
+
+    private void dispatch(
+            RouteMatch routing, Request request, Response response, Callback callback) {
+        switch (routing) {
+            case RouteMatch.Deferred(Supplier<RouteMatch> lookup) ->
+                    services.execute(
+                            request,
+                            () -> {
+                                try {
+                                    dispatch(lookup.get(), request, response, callback);
+                                } catch (RuntimeException e) {
+                                    Response.writeError(request, response, callback, e);
+                                }
+                            });
+            case Refused(ApiResponse answer) when BodyReader.hasBody(request) ->
+                    services.execute(
+                            request,
+                            () -> {
+                                boolean stays = BodyReader.skip(request);
+                                services.writer()
+                                        .send(
+                                                request,
+                                                response,
+                                                callback,
+                                                stays
+                                                        ? answer
+                                                        : answer.with("Connection", "close"));
+                            });
+            case Refused(ApiResponse answer) ->
+                    services.writer().send(request, response, callback, answer);
+            case Routed routed -> {
+                log(request, routed);
+                new Exchange(services, request, response, callback, routed).start();
+            }
+        }
+    }
+}

@@ -1,0 +1,253 @@
+package registry.agent.http.forward;
+
+import java.net.InetAddress;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import registry.agent.config.AgentConfig;
+import registry.agent.http.route.ApiRequest;
+import registry.agent.http.route.ReadOptions;
+import registry.agent.http.route.RequiredPermission;
+import registry.agent.http.route.RouteHandler;
+import registry.agent.http.route.RouteTable;
+import registry.agent.rpc.AgentCache;
+import registry.api.compat.RequestBodyDecoder;
+import registry.common.net.IpAddresses;
+import registry.rpc.ApiResponse;
+import registry.rpc.Consistency;
+import registry.rpc.Header;
+import registry.rpc.RouteFlag;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+import registry.server.rpc.ServerRoute;
+
+/**
+ * Passes requests on to the servers, and makes answers of their replies. How fresh they are, how
+ * long they are waited for, and the {@code X-Consul} lines are dealt with here, for all routes.
+ */
+final class ForwardingHandler {
+    /** Ends a blocking query that has begun already. */
+    private static final Duration AT_ONCE = Duration.ofMillis(1);
+
+    /** For the answer to a client that has probably gone. */
+    private static final Duration LAST = Duration.ofSeconds(1);
+
+    private static final Header FILTERED = new Header("X-Consul-Results-Filtered-By-ACLs", "true");
+
+    private final ServerClient serverClient;
+    private final AgentConfig config;
+    private final AgentCache agentCache = new AgentCache();
+
+    ForwardingHandler(ServerClient serverClient, AgentConfig config) {
+        this.serverClient = serverClient;
+        this.config = config;
+    }
+
+    /** Adds what endpoints of the servers answer: it is passed on as it came. */
+    void pass(RouteTable.Builder table, List<? extends ServerRoute<?>> routes) {
+        for (ServerRoute<?> route : routes) {
+            if (!route.isPublic()) {
+                continue;
+            }
+            table.with(RequiredPermission.SERVERS, route.traits().toArray(RouteFlag[]::new))
+                    .add(
+                            route.method(),
+                            route.path(),
+                            route.traits().contains(RouteFlag.READ)
+                                    ? reader(route)
+                                    : request -> write(route, request));
+        }
+    }
+
+    private Map<String, List<String>> paramsOf(ServerRoute<?> route, ApiRequest request) {
+        var params = new TreeMap<String, List<String>>();
+        for (String name : route.params()) {
+            List<String> values =
+                    switch (name) {
+                        case ServerRoute.AGENT -> List.of(config.node().name());
+                        case ServerRoute.ADDRESS -> List.of(address(request));
+                        default -> request.query().all(name);
+                    };
+            if (!values.isEmpty()) {
+                params.put(name, values);
+            }
+        }
+        if (List.of(ServerRoute.AGENT).equals(params.get("near"))) {
+            params.put("near", List.of(config.node().name()));
+        }
+        if (request.pretty()) {
+            params.put("pretty", List.of(""));
+        }
+        return params;
+    }
+
+    /** The client's address: behind proxies the first one in X-Forwarded-For. */
+    private static String address(ApiRequest request) {
+        String forwarded = request.header("X-Forwarded-For");
+        if (forwarded != null && !forwarded.isBlank()) {
+            return forwarded.split(",", 2)[0].strip();
+        }
+        InetAddress client = request.client();
+        return client == null ? "" : IpAddresses.shortest(client);
+    }
+
+    ApiResponse write(ServerRoute<?> route, ApiRequest request) throws InterruptedException {
+        var write = ServerRequest.now(route.name(), request.rest(), paramsOf(route, request));
+        ServerClient servers =
+                route.traits().contains(RouteFlag.BODY_DATACENTER)
+                        ? in(
+                                RequestBodyDecoder.read(
+                                        request.body(), ForwardingHandler::datacenterOf))
+                        : servers(request);
+        return servers.read(write.with(request.body()).askedBy(request.clientNetwork()));
+    }
+
+    private static String datacenterOf(RequestBodyDecoder body) {
+        String datacenter = body.text("Datacenter");
+        body.ignoreRest();
+        return datacenter;
+    }
+
+    private RouteHandler reader(ServerRoute<?> route) {
+        return new RouteHandler() {
+            @Override
+            public ApiResponse answer(ApiRequest request) throws InterruptedException {
+                return ForwardingHandler.this.answer(read(route, request), request.client());
+            }
+
+            /**
+             * What this server has in memory is as good a state as the leader's: should another
+             * lead meanwhile, that is not waited for.
+             */
+            @Override
+            public @Nullable ApiResponse now(ApiRequest request) {
+                Read read = read(route, request);
+                ApiResponse reply =
+                        read.options().minIndex() == 0 && !read.options().maxStale().isPositive()
+                                ? serverClient.readNow(read.request())
+                                : null;
+                return reply == null ? null : ForwardingHandler.this.answer(read, reply, true);
+            }
+        };
+    }
+
+    private Read read(ServerRoute<?> route, ApiRequest request) {
+        boolean discovery = route.traits().contains(RouteFlag.DISCOVERY);
+        ReadOptions options = ReadOptions.of(request, config.queries(), discovery);
+        String datacenter = request.query().first("dc");
+        var wanted =
+                new ServerRequest(
+                        route.name(),
+                        request.rest(),
+                        paramsOf(route, request),
+                        options.consistency(),
+                        options.minIndex(),
+                        options.maxWait(),
+                        request.token(),
+                        true,
+                        request.clientNetwork(),
+                        null);
+        return new Read(discovery, options, wanted.in(isOurs(datacenter) ? "" : datacenter));
+    }
+
+    /** A read that was understood. */
+    private record Read(boolean discovery, ReadOptions options, ServerRequest request) {}
+
+    /** The servers of the datacenter that a request names. */
+    ServerClient servers(ApiRequest request) {
+        return in(request.query().first("dc"));
+    }
+
+    ServerClient in(String datacenter) {
+        return isOurs(datacenter) ? serverClient : serverClient.in(datacenter);
+    }
+
+    private ApiResponse answer(Read read, @Nullable InetAddress client)
+            throws InterruptedException {
+        Duration maxStale = read.options().maxStale();
+        boolean mayBeKept = mayBeKept(read);
+        ApiResponse known = mayBeKept ? agentCache.find(read.request()) : null;
+        if (known != null && !isTooOld(known, maxStale)) {
+            return answer(read, known, true);
+        }
+        // A blocking query has already spent its wait time on the cached entry.
+        ServerRequest request =
+                known == null ? read.request() : read.request().waiting(0, Duration.ZERO);
+        ApiResponse reply = read(request, maxStale);
+        if (mayBeKept) {
+            agentCache.keep(client, serverClient, read.request(), reply);
+        }
+        return answer(read, reply, !mayBeKept);
+    }
+
+    /**
+     * @param isKept whether it was in memory; a server has its datacenter's answers there
+     */
+    private ApiResponse answer(Read read, ApiResponse reply, boolean isKept) {
+        List<Header> lines = linesOf(read, reply);
+        if (read.options().cached()) {
+            lines.add(new Header("X-Cache", isKept ? "HIT" : "MISS"));
+            if (isKept) {
+                // As in Consul, Age is 0 while the entry is being refreshed in the background.
+                boolean isRefreshed = mayBeKept(read) && reply.known().leader();
+                long ageSeconds = isRefreshed ? 0 : reply.lastContactMillis() / 1_000;
+                lines.add(new Header("Age", Long.toString(ageSeconds)));
+            }
+        }
+        return (reply.found() ? reply : ApiResponse.empty(404)).withAll(lines);
+    }
+
+    /** Whether the answer may come from memory: a server has its own datacenter's there anyway. */
+    private boolean mayBeKept(Read read) {
+        boolean isFar = !read.request().datacenter().isEmpty();
+        return read.options().cached()
+                ? isFar || !config.node().server()
+                : isFar && read.options().consistency() == Consistency.STALE;
+    }
+
+    private static boolean isTooOld(ApiResponse reply, Duration maxStale) {
+        return maxStale.isPositive() && reply.lastContactMillis() > maxStale.toMillis();
+    }
+
+    private ApiResponse read(ServerRequest request, Duration maxStale) throws InterruptedException {
+        ApiResponse reply;
+        try {
+            reply = serverClient.read(request);
+        } catch (InterruptedException e) {
+            // The client sends nothing more. If it has closed only its half, it still reads.
+            reply = serverClient.read(request.waiting(request.minIndex(), AT_ONCE), LAST);
+            Thread.currentThread().interrupt();
+        }
+        return request.consistency() == Consistency.STALE && isTooOld(reply, maxStale)
+                ? serverClient.read(request.with(Consistency.DEFAULT).waiting(0, Duration.ZERO))
+                : reply;
+    }
+
+    /** What all reads say of their answers. */
+    static List<Header> linesOf(ApiResponse reply) {
+        var lines = new ArrayList<Header>(6);
+        lines.add(new Header("X-Consul-Index", Long.toString(Math.max(1, reply.index()))));
+        lines.add(new Header("X-Consul-Knownleader", Boolean.toString(reply.known().leader())));
+        lines.add(new Header("X-Consul-Lastcontact", Long.toString(reply.lastContactMillis())));
+        return lines;
+    }
+
+    private static List<Header> linesOf(Read read, ApiResponse reply) {
+        List<Header> lines = linesOf(reply);
+        if (read.discovery()) {
+            lines.add(new Header("X-Consul-Effective-Consistency", read.options().effective()));
+        }
+        if (reply.known().filtered() && !read.request().token().isEmpty()) {
+            lines.add(FILTERED);
+        }
+        return lines;
+    }
+
+    /** True for no datacenter and for this one. */
+    private boolean isOurs(String datacenter) {
+        return datacenter.isEmpty() || datacenter.equals(config.node().datacenter());
+    }
+}

@@ -1,0 +1,74 @@
+package registry.agent.http.forward;
+
+import java.time.Duration;
+import java.util.List;
+import registry.agent.http.route.ApiRequest;
+import registry.agent.http.route.RequiredPermission;
+import registry.agent.http.route.RouteTable;
+import registry.api.ApiException;
+import registry.api.HealthSummary;
+import registry.api.HealthSummary.Finding;
+import registry.api.json.Json;
+import registry.rpc.ApiResponse;
+import registry.rpc.Consistency;
+import registry.rpc.RouteFlag;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+
+/** {@code /v1/health/summary}: whether all is well. */
+record HealthSummaryRoutes(ForwardingHandler reads) {
+    /** How long the leader may take to judge, and then any other server. */
+    private static final Duration PATIENCE = Duration.ofSeconds(1);
+
+    void addTo(RouteTable.Builder table) {
+        table.with(RequiredPermission.SERVERS, RouteFlag.NAMESPACED)
+                .add("GET", "/v1/health/summary", this::summary);
+    }
+
+    /**
+     * Without a leader any server says why there is none, and judges what it knows. The answer
+     * never waits for an election.
+     */
+    private ApiResponse summary(ApiRequest request) throws InterruptedException {
+        var wanted =
+                ServerRequest.now(ServerRequest.HEALTH_SUMMARY, "", request.query().only("service"))
+                        .withToken(request.token())
+                        .askedBy(request.clientNetwork());
+        ServerClient servers = reads.servers(request);
+
+        for (Consistency each : List.of(Consistency.DEFAULT, Consistency.STALE)) {
+            try {
+                byte[] json = servers.read(wanted.with(each), PATIENCE).body();
+                return ApiResponse.json(request.pretty() ? Json.pretty(json) : json);
+            } catch (ApiException e) {
+                if (e.kind() != ApiException.Kind.NO_LEADER
+                        && e.kind() != ApiException.Kind.TIMEOUT) {
+                    throw e;
+                }
+            }
+        }
+        String problem = servers.clusterProblem().orElse(null);
+        if (problem != null) {
+            Finding finding =
+                    Finding.of(
+                            HealthSummary.State.DOWN,
+                            HealthSummary.Subject.SERVERS,
+                            "",
+                            problem,
+                            null);
+            byte[] json =
+                    Json.write(
+                            new HealthSummary(
+                                    HealthSummary.State.DOWN,
+                                    problem,
+                                    false,
+                                    true,
+                                    0,
+                                    List.of(finding)));
+            return ApiResponse.json(request.pretty() ? Json.pretty(json) : json);
+        }
+        throw new ApiException(
+                ApiException.Kind.NO_LEADER,
+                "No server answers this agent: " + String.join(", ", servers.peers()));
+    }
+}

@@ -1,0 +1,25 @@
+package registry.agent.http.listener;
+
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import org.eclipse.jetty.io.EndPoint;
+import org.eclipse.jetty.server.Connector;
+import org.eclipse.jetty.server.DetectorConnectionFactory;
+import org.eclipse.jetty.server.SslConnectionFactory;
+import org.eclipse.jetty.util.Callback;
+
+/** Tells clients that speak HTTP without TLS to the port of HTTPS what is wrong, as Go's server. */
+final class PlainHttpRejector extends DetectorConnectionFactory {
+    private static final byte[] ANSWER =
+            "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n"
+                    .getBytes(StandardCharsets.US_ASCII);
+
+    PlainHttpRejector(SslConnectionFactory tls) {
+        super(tls);
+    }
+
+    @Override
+    protected void nextProtocol(Connector connector, EndPoint endPoint, ByteBuffer received) {
+        endPoint.write(Callback.from(endPoint::close), ByteBuffer.wrap(ANSWER));
+    }
+}

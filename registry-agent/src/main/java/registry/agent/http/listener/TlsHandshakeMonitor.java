@@ -1,0 +1,61 @@
+package registry.agent.http.listener;
+
+import java.io.EOFException;
+import java.net.InetSocketAddress;
+import java.nio.channels.ClosedChannelException;
+import java.time.Duration;
+import org.eclipse.jetty.io.Connection;
+import org.eclipse.jetty.io.EndPoint;
+import org.eclipse.jetty.io.ssl.SslHandshakeListener;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.common.limit.LogRateLimiter;
+
+/** Ends TLS handshakes that take too long, and logs those that are refused. */
+final class TlsHandshakeMonitor implements Connection.Listener, SslHandshakeListener {
+    private static final Logger LOG = LoggerFactory.getLogger(TlsHandshakeMonitor.class);
+
+    private final long timeoutMillis;
+    private final LogRateLimiter lines = new LogRateLimiter(Duration.ofSeconds(5));
+
+    TlsHandshakeMonitor(Duration timeout) {
+        timeoutMillis = Math.max(1, timeout.toMillis());
+    }
+
+    @Override
+    public void onOpened(Connection connection) {
+        connection.getEndPoint().setIdleTimeout(timeoutMillis);
+    }
+
+    @Override
+    public void handshakeSucceeded(Event event) {
+        EndPoint endPoint = event.getEndPoint();
+        // Another value is that of a connection which is refused after its first request.
+        if (endPoint.getIdleTimeout() == timeoutMillis) {
+            endPoint.setIdleTimeout(0);
+        }
+    }
+
+    @Override
+    public void handshakeFailed(Event event, Throwable failure) {
+        if (failure instanceof ClosedChannelException || failure instanceof EOFException) {
+            // Checks that only connect would fill the log.
+            return;
+        }
+        if (lines.allows("")) {
+            LOG.info(
+                    "HTTPS refused a client: address={} reason=\"{}\"",
+                    event.getEndPoint().getRemoteSocketAddress() instanceof InetSocketAddress peer
+                            ? peer.getAddress().getHostAddress()
+                            : "",
+                    reason(failure));
+        }
+    }
+
+    private static String reason(Throwable failure) {
+        String message = String.valueOf(failure.getMessage());
+        return message.contains("Empty client certificate chain")
+                ? "no client certificate, and verify_incoming or verify_incoming_https is set"
+                : message;
+    }
+}

@@ -1,0 +1,127 @@
+package registry.agent.metrics;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.net.DatagramPacket;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.agent.config.AgentConfig.MetricsTargets;
+import registry.agent.config.AgentConfig.Telemetry;
+import registry.common.net.HostPort;
+
+/**
+ * Sends what came in each interval to statsd, statsite and DogStatsD, as lines {@code
+ * NAME:VALUE|TYPE}. One thread; whoever does not answer loses an interval. Source:
+ * github.com/statsd/statsd/blob/master/docs/metric_types.md
+ */
+public final class StatsdReporter implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(StatsdReporter.class);
+
+    /** What fits into a packet of Ethernet. */
+    private static final int MAX_PACKET = 1_400;
+
+    private static final int CONNECT_MILLIS = 5_000;
+
+    private final Metrics metrics;
+    private final MetricsTargets to;
+    private final String host;
+    private final Thread thread;
+    private boolean failing;
+
+    /** Begins when the present interval is over. */
+    public StatsdReporter(Metrics metrics, Telemetry telemetry) {
+        this.metrics = metrics;
+        this.to = telemetry.targets();
+        this.host = telemetry.host();
+        thread = Thread.ofPlatform().daemon().name("metrics-sender").start(this::run);
+    }
+
+    private void run() {
+        try {
+            while (true) {
+                Thread.sleep(
+                        Metrics.INTERVAL_MILLIS
+                                - System.currentTimeMillis() % Metrics.INTERVAL_MILLIS);
+                try {
+                    send();
+                    failing = false;
+                } catch (IOException | RuntimeException e) {
+                    if (!failing) {
+                        LOG.warn("metrics not sent, trying on: {}", e.toString());
+                    }
+                    failing = true;
+                }
+            }
+        } catch (InterruptedException e) {
+            // Closed.
+        }
+    }
+
+    void send() throws IOException {
+        List<Metrics.Value> values = metrics.values();
+        List<String> lines = values.stream().map(StatsdReporter::line).toList();
+        if (to.statsd() != null) {
+            sendPackets(to.statsd(), lines);
+        }
+        if (to.dogstatsd() != null) {
+            sendPackets(to.dogstatsd(), values.stream().map(this::taggedLine).toList());
+        }
+        HostPort statsite = to.statsite();
+        if (statsite != null) {
+            try (var socket = new Socket()) {
+                socket.connect(
+                        new InetSocketAddress(statsite.host(), statsite.port()), CONNECT_MILLIS);
+                socket.getOutputStream().write(String.join("", lines).getBytes(UTF_8));
+            }
+        }
+    }
+
+    private static void sendPackets(HostPort to, List<String> lines) throws IOException {
+        // Looked up each time: the name may have moved.
+        InetAddress address = InetAddress.getByName(to.host());
+        try (var socket = new DatagramSocket()) {
+            var packet = new StringBuilder();
+            for (int i = 0; i < lines.size(); i++) {
+                packet.append(lines.get(i));
+                if (i + 1 == lines.size()
+                        || packet.length() + lines.get(i + 1).length() > MAX_PACKET) {
+                    byte[] bytes = packet.toString().getBytes(UTF_8);
+                    socket.send(new DatagramPacket(bytes, bytes.length, address, to.port()));
+                    packet.setLength(0);
+                }
+            }
+        }
+    }
+
+    /** The values of labels become parts of the name. */
+    private static String line(Metrics.Value value) {
+        return line(Metrics.flat(value.name(), value.labels()), value);
+    }
+
+    private static String line(String name, Metrics.Value value) {
+        String plain = name.replaceAll("[:| \n]", "_");
+        return String.format(Locale.ROOT, "%s:%f|%s\n", plain, value.value(), value.type());
+    }
+
+    /** Labels become tags. DogStatsD adds the host by itself. */
+    private String taggedLine(Metrics.Value value) {
+        var tags = new ArrayList<>(to.tags());
+        value.labels().forEach((name, text) -> tags.add(name + ":" + text));
+        String name = value.name();
+        String line = line(host.isEmpty() ? name : name.replace("." + host + ".", "."), value);
+        return tags.isEmpty() ? line : line.strip() + "|#" + String.join(",", tags) + "\n";
+    }
+
+    @Override
+    public void close() {
+        thread.interrupt();
+    }
+}

@@ -1,0 +1,160 @@
+package registry.agent.process;
+
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.SocketTimeoutException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.common.client.RegistryClient;
+import registry.common.net.IpAddresses;
+import registry.common.systemd.SystemdNotifier;
+import registry.server.leader.MembershipView.Peer;
+import registry.server.leader.MembershipView.State;
+
+/**
+ * Reports to systemd when this agent is ready, what it waits for, and that it still answers. Its
+ * thread runs only under systemd. The watchdog message follows an answer of the agent's own HTTP
+ * API, so that systemd restarts an agent that hangs.
+ */
+public final class SystemdStatus implements AutoCloseable {
+    private static final Logger log = LoggerFactory.getLogger(SystemdStatus.class);
+    private static final Duration PERIOD = Duration.ofSeconds(2);
+
+    private final SystemdNotifier systemd;
+    private final CountDownLatch closed = new CountDownLatch(1);
+    private volatile Supplier<String> text = () -> "starting: opening the data directory";
+    private volatile @Nullable RegistryClient api;
+    private volatile boolean ready;
+
+    public SystemdStatus(SystemdNotifier systemd) {
+        this.systemd = systemd;
+        if (systemd.isOn()) {
+            Thread.ofPlatform().daemon().name("systemd").start(this::report);
+        }
+    }
+
+    public void starting(String step) {
+        text = () -> "starting: " + step;
+    }
+
+    /**
+     * @param api the agent's own address, asked for the watchdog; null for none
+     */
+    public void ready(@Nullable RegistryClient api, Supplier<String> text) {
+        this.api = api;
+        this.text = text;
+        systemd.alive();
+        systemd.status(text.get());
+        ready = true;
+    }
+
+    public void reloading() {
+        systemd.reloading();
+    }
+
+    public void reloaded() {
+        systemd.reloaded();
+    }
+
+    public void stopping() {
+        text = () -> "stopping";
+        systemd.stopping();
+    }
+
+    @Override
+    public void close() {
+        closed.countDown();
+    }
+
+    private void report() {
+        long watchdog = systemd.watchdog().toNanos();
+        // Three signs of life in the time of the watchdog, of which two may be late.
+        long between = watchdog / 3;
+        long period = watchdog == 0 ? PERIOD.toNanos() : Math.min(PERIOD.toNanos(), watchdog / 6);
+        long last = System.nanoTime();
+        try {
+            while (!closed.await(period, TimeUnit.NANOSECONDS)) {
+                long now = System.nanoTime();
+                systemd.status(text.get());
+                if (ready && watchdog > 0 && now - last >= between && isAlive(between)) {
+                    systemd.alive();
+                    last = now;
+                }
+            }
+        } catch (InterruptedException e) {
+            log.debug("no more reports to systemd");
+        }
+    }
+
+    private boolean isAlive(long timeoutNanos) {
+        RegistryClient asked = api;
+        if (asked == null || answers(asked, Duration.ofNanos(timeoutNanos))) {
+            return true;
+        }
+        log.warn("the HTTP API does not answer the agent itself: address={}", asked.agent());
+        return false;
+    }
+
+    /** Whether anything comes back; a refusal by a limit or a blocked route is an answer too. */
+    static boolean answers(RegistryClient api, Duration timeout) {
+        try {
+            // It needs no token, whose rights only the servers know.
+            api.get("/v1/agent/version", timeout);
+            return true;
+        } catch (ConnectException | SocketTimeoutException e) {
+            return false;
+        } catch (IOException e) {
+            return true;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return true;
+        }
+    }
+
+    /**
+     * The status line for users.
+     *
+     * @param expect {@code bootstrap_expect}; 0 on a client agent
+     * @param leader address of the leader's server port; empty while there is none
+     */
+    public static String describe(
+            boolean server, int expect, String leader, List<Peer> members, int services) {
+        List<Peer> servers =
+                members.stream()
+                        .filter(peer -> peer.server() && peer.state() == State.ALIVE)
+                        .toList();
+        String registered = count(services, "service");
+        if (!server) {
+            return servers.isEmpty()
+                    ? "waiting for a server: none is known; " + registered
+                    : "%s, %s".formatted(count(servers.size(), "server"), registered);
+        }
+        if (!leader.isEmpty()) {
+            String name =
+                    servers.stream()
+                            .filter(peer ->
+                                    leader.equals(
+                                            IpAddresses.withPort(peer.address(), peer.rpcPort())))
+                            .map(Peer::name)
+                            .findFirst()
+                            .orElse(leader);
+            return "leader %s, %s, %s"
+                    .formatted(name, count(Math.max(1, servers.size()), "server"), registered);
+        }
+        int missing = expect - servers.size();
+        return missing > 0
+                ? "waiting for %s: %d of %d are here"
+                        .formatted(count(missing, "more server"), servers.size(), expect)
+                : "waiting for a leader among " + count(servers.size(), "server");
+    }
+
+    private static String count(int number, String noun) {
+        return number + " " + noun + (number == 1 ? "" : "s");
+    }
+}

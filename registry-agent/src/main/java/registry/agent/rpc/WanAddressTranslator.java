@@ -1,0 +1,58 @@
+package registry.agent.rpc;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.List;
+import java.util.regex.Pattern;
+import registry.api.json.Json;
+import registry.rpc.ApiResponse;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+
+/**
+ * Shows nodes and services of other datacenters with the addresses that are tagged {@code wan}, as
+ * {@code translate_wan_addrs} wants it.
+ */
+public record WanAddressTranslator(ServerClient serverClient) implements ServerClient.Forwarding {
+    private static final Pattern WITH_ADDRESSES =
+            Pattern.compile("GET /v1/(catalog|health|internal)/");
+
+    @Override
+    public ApiResponse read(ServerRequest request) throws InterruptedException {
+        boolean isFar = !request.datacenter().isEmpty();
+        return (isFar && WITH_ADDRESSES.matcher(request.method()).lookingAt()
+                        || request.method().equals(ServerRequest.QUERY_EXECUTE))
+                ? translated(
+                        serverClient.read(request.streamed(false)), isFar, request.has("pretty"))
+                : serverClient.read(request);
+    }
+
+    private static ApiResponse translated(ApiResponse reply, boolean isFar, boolean pretty) {
+        if (!reply.found()) {
+            return reply;
+        }
+        JsonNode answer = Json.tree(reply.body());
+        if (!isFar && answer.path("Failovers").asInt() == 0) {
+            return reply;
+        }
+        translate(answer);
+        return reply.withBody(pretty ? Json.writePretty(answer) : Json.write(answer));
+    }
+
+    /** Nodes have texts as tagged addresses, services an address and a port. */
+    private static void translate(JsonNode value) {
+        if (value instanceof ObjectNode row) {
+            for (String of : List.of("", "Service")) {
+                JsonNode wan = row.path(of + "TaggedAddresses").path("wan");
+                String address = wan.path("Address").asText(wan.asText());
+                if (!address.isEmpty()) {
+                    row.put(of + "Address", address);
+                }
+                if (wan.path("Port").asInt() > 0) {
+                    row.put(of + "Port", wan.path("Port").asInt());
+                }
+            }
+        }
+        value.forEach(WanAddressTranslator::translate);
+    }
+}

@@ -1,0 +1,154 @@
+package registry.agent.snapshot;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.agent.metrics.Metrics;
+import registry.api.ApiException;
+import registry.api.json.GoDuration;
+import registry.common.os.DurableFiles;
+
+/**
+ * Saves a snapshot whenever the newest one is as old as the interval, while it is this process's
+ * turn. One that fails is tried again soon.
+ */
+public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
+    private static final Logger log = LoggerFactory.getLogger(SnapshotScheduler.class);
+
+    /** How soon one that has failed is tried again, and a change of turns is noticed. */
+    private static final Duration RETRY = Duration.ofMinutes(1);
+
+    private static final Duration LOOK = Duration.ofSeconds(5);
+
+    private final SnapshotStore store;
+    private final SnapshotStore.Source source;
+    private final Duration interval;
+    private final Duration retry;
+    private final BooleanSupplier isMyTurn;
+    private final InstantSource clock;
+    private @Nullable Thread thread;
+
+    private volatile @Nullable Instant lastSuccess;
+    private volatile @Nullable Instant lastFailure;
+    private volatile int failures;
+
+    /**
+     * @param isMyTurn true in one process at a time
+     */
+    public SnapshotScheduler(
+            SnapshotStore store,
+            SnapshotStore.Source source,
+            Duration interval,
+            BooleanSupplier isMyTurn,
+            InstantSource clock) {
+        this.store = store;
+        this.source = source;
+        this.interval = interval;
+        this.retry = interval.compareTo(RETRY) < 0 ? interval : RETRY;
+        this.isMyTurn = isMyTurn;
+        this.clock = clock;
+    }
+
+    public void start() {
+        // A platform thread, because it blocks on the disk (see DiskIo).
+        thread = Thread.ofPlatform().daemon().name("snapshot-agent").start(this::run);
+    }
+
+    private void run() {
+        Duration pause = interval.compareTo(LOOK) < 0 ? interval : LOOK;
+        try {
+            while (true) {
+                if (isMyTurn.getAsBoolean()) {
+                    step();
+                }
+                Thread.sleep(pause);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /**
+     * Saves a snapshot if one is due.
+     *
+     * @return null when none was due, else what became of it: an empty text, or why it failed
+     */
+    @Nullable String step() throws InterruptedException {
+        Instant now = clock.instant();
+        try {
+            if (!checkDue(now)) {
+                return null;
+            }
+            SnapshotStore.Saved saved = store.save(source, now);
+            lastSuccess = now;
+            lastFailure = null;
+            failures = 0;
+            log.info(
+                    "saved snapshot: id={} index={} bytes={}",
+                    saved.id(),
+                    saved.index(),
+                    saved.bytes());
+            return "";
+        } catch (IOException | ApiException e) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
+            lastFailure = now;
+            failures++;
+            String why = e instanceof ApiException known ? known.text() : DurableFiles.explain(e);
+            log.error(
+                    "snapshot not saved, the older ones stay: retry_in={} error={}",
+                    GoDuration.format(retry),
+                    why);
+            return why;
+        }
+    }
+
+    private boolean checkDue(Instant now) throws IOException {
+        Instant failure = lastFailure;
+        if (failure != null) {
+            return hasPassed(retry, failure, now);
+        }
+        Instant last = lastSuccess;
+        if (last != null && !hasPassed(interval, last, now)) {
+            return false;
+        }
+        Instant newest = store.newest().orElse(null);
+        if (newest != null && (last == null || newest.isAfter(last))) {
+            // After a restart, or when another process had its turn in the same directory.
+            last = newest;
+            lastSuccess = newest;
+        }
+        return last == null || hasPassed(interval, last, now);
+    }
+
+    /** Also when the clock was set back to before {@code since}. */
+    private static boolean hasPassed(Duration time, Instant since, Instant now) {
+        return now.isBefore(since) || !now.isBefore(since.plus(time));
+    }
+
+    /** Shown where the turn is: elsewhere the last one may be long ago, and all is well. */
+    @Override
+    public void read(Sink sink) {
+        if (!isMyTurn.getAsBoolean()) {
+            return;
+        }
+        Instant last = lastSuccess;
+        sink.put("snapshot_agent.last_success", last == null ? 0 : last.getEpochSecond());
+        sink.put("snapshot_agent.failures", failures);
+    }
+
+    @Override
+    public void close() throws InterruptedException {
+        Thread running = thread;
+        if (running != null) {
+            running.interrupt();
+            running.join();
+        }
+    }
+}

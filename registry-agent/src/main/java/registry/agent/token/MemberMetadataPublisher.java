@@ -1,0 +1,71 @@
+package registry.agent.token;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import registry.server.acl.StateTokenResolver;
+import registry.server.leader.MembershipView;
+
+/** The gossip members, to whom this agent also announces facts of its own. */
+public final class MemberMetadataPublisher implements MembershipView {
+    private final MembershipView members;
+    private final SortedMap<String, String> own = new TreeMap<>();
+    private SortedMap<String, String> others = new TreeMap<>();
+
+    /** Announces the digest of the secret, which is that of the token of this node. */
+    public MemberMetadataPublisher(MembershipView members, String secret) {
+        this.members = members;
+        own.put(StateTokenResolver.NODE_FACT, StateTokenResolver.digest(secret));
+    }
+
+    @Override
+    public List<Peer> all() {
+        return members.all();
+    }
+
+    @Override
+    public Set<String> joinTargets() {
+        return members.joinTargets();
+    }
+
+    @Override
+    public Optional<Peer> rival() {
+        return members.rival();
+    }
+
+    @Override
+    public void onChange(Runnable listener) {
+        members.onChange(listener);
+    }
+
+    @Override
+    public synchronized void publish(SortedMap<String, String> facts) {
+        others = facts;
+        var all = new TreeMap<>(facts);
+        all.putAll(own);
+        members.publish(all);
+    }
+
+    /**
+     * @param facts of this agent itself, which replace those of the same names
+     */
+    public synchronized void announce(Map<String, String> facts) {
+        own.putAll(facts);
+        publish(others);
+    }
+
+    /** Announces up to four facts, which replace all those with the same prefix. */
+    public synchronized void announce(String prefix, Map<String, String> facts) {
+        own.keySet().removeIf(fact -> fact.startsWith(prefix));
+        facts.entrySet().stream()
+                .limit(4)
+                .forEach(each ->
+                        own.put(
+                                prefix + "%.200s".formatted(each.getKey()),
+                                "%.200s".formatted(each.getValue())));
+        publish(others);
+    }
+}

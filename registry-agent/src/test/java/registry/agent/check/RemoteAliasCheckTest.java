@@ -1,0 +1,58 @@
+package registry.agent.check;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import org.junit.jupiter.api.Test;
+import registry.agent.local.FakeServers;
+import registry.api.HealthCheck;
+import registry.api.NodeService;
+import registry.common.tls.TlsFiles;
+
+class RemoteAliasCheckTest {
+    private final FakeServers servers = new FakeServers();
+    private final BlockingQueue<CheckResult> results = new LinkedBlockingQueue<>();
+    private final CheckScheduler scheduler =
+            new CheckScheduler(CheckKind.ALL, new SplittableRandom(1), 4096, TlsFiles.NONE);
+
+    @Test
+    void followsAServiceOfAnotherNode() throws Exception {
+        CheckScheduler.Job job =
+                scheduler.start(Checks.alias("al", "n2", "web"), false, servers, results::add);
+        try {
+            assertThat(results.poll(20, SECONDS))
+                    .isEqualTo(CheckResult.critical("Service web could not be found on node n2"));
+
+            servers.registerElsewhere("n2", web());
+            assertThat(results.poll(20, SECONDS))
+                    .isEqualTo(CheckResult.passing("No checks found."));
+
+            servers.registerElsewhere("n2", web(), check("critical"));
+            assertThat(results.poll(20, SECONDS))
+                    .isEqualTo(CheckResult.critical("Aliased check \"alive\" failing: out"));
+        } finally {
+            job.stop();
+        }
+    }
+
+    private static NodeService web() {
+        return NodeService.of("web", "web", List.of(), null, 80);
+    }
+
+    private static HealthCheck check(String status) {
+        return HealthCheck.of(check -> {
+            check.node = "n2";
+            check.checkId = "a";
+            check.name = "alive";
+            check.status = status;
+            check.output = "out";
+            check.serviceId = "web";
+            check.serviceName = "web";
+            check.type = "ttl";
+        });
+    }
+}

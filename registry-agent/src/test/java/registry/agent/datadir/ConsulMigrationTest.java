@@ -1,0 +1,143 @@
+package registry.agent.datadir;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.agent.check.CheckDefinition;
+import registry.agent.config.ServiceDefinition;
+import registry.api.ServiceAddress;
+import registry.api.Weights;
+import registry.consul.ConsulAgentStateReader;
+
+/** What a Consul agent has kept in its data directory is read as it was registered. */
+class ConsulMigrationTest {
+    private static final Instant NOW = Instant.ofEpochSecond(1_800_000_000);
+
+    @TempDir private Path dir;
+
+    private void file(String name, String content) throws IOException {
+        Path file = dir.resolve(name);
+        Files.createDirectories(file.getParent());
+        Files.writeString(file, content);
+    }
+
+    private ConsulMigration.Registrations read() throws IOException {
+        return read(true);
+    }
+
+    private ConsulMigration.Registrations read(boolean scripts) throws IOException {
+        return ConsulMigration.registrations(ConsulAgentStateReader.read(dir, NOW), scripts);
+    }
+
+    @Test
+    void anEmptyDirectoryHasNothing() throws Exception {
+        assertThat(read())
+                .isEqualTo(new ConsulMigration.Registrations(List.of(), List.of(), List.of()));
+    }
+
+    @Test
+    void aServiceHasAllItWasRegisteredWith() throws Exception {
+        file(
+                "services/a2e3",
+                """
+                {"Token":"t","Source":"remote","Service":{"ID":"web-1","Service":"web","Tags":["rails"],
+                 "Address":"10.0.0.7","TaggedAddresses":{"lan":{"Address":"10.0.0.8","Port":81}},
+                 "Meta":{"v":"1"},"Port":8080,"Weights":{"Passing":3,"Warning":2},"EnableTagOverride":true,
+                 "Proxy":{"MeshGateway":{},"Expose":{}},"Connect":{},"CreateIndex":0,"ModifyIndex":0}}
+                """);
+        file("services/a2e3.tmp", "{");
+        file(
+                "services/b",
+                "{\"Source\":\"local\",\"Service\":{\"ID\":\"file\",\"Service\":\"file\"}}");
+        assertThat(read().refused()).isEmpty();
+        ServiceDefinition web = read().services().getFirst();
+        assertThat(read().services()).hasSize(1);
+        assertThat(web.id()).isEqualTo("web-1");
+        assertThat(web.name()).isEqualTo("web");
+        assertThat(web.tags()).containsExactly("rails");
+        assertThat(web.meta()).containsEntry("v", "1");
+        assertThat(web.taggedAddresses()).containsEntry("lan", new ServiceAddress("10.0.0.8", 81));
+        assertThat(web.weights()).isEqualTo(new Weights(3, 2));
+        assertThat(web.enableTagOverride()).isTrue();
+        assertThat(web.token()).isEqualTo("t");
+    }
+
+    @Test
+    void aCheckHasItsKindItsTimesAndWhatWasReportedLast() throws Exception {
+        String check =
+                "{\"Check\":{\"Node\":\"n1\",\"CheckID\":\"%s\",\"Name\":\"c\",\"Status\":\"critical\",\"ServiceID\":\"web-1\"},"
+                        + "\"ChkType\":{%s}}";
+        file("checks/1", check.formatted("ttl", "\"TTL\":60000000000"));
+        file("checks/2", check.formatted("old", "\"TTL\":60000000000"));
+        file(
+                "checks/3",
+                check.formatted(
+                        "http",
+                        "\"HTTP\":\"http://x/\",\"Header\":{\"A\":[\"b\"]},\"Interval\":10000000000"));
+        file("checks/4", check.formatted("udp", "\"UDP\":\"x:1\",\"Interval\":10000000000"));
+        file("checks/5", check.formatted("os", "\"OSService\":\"x\",\"Interval\":10000000000"));
+        file(
+                "checks/state/1",
+                "{\"CheckID\":\"ttl\",\"Status\":\"passing\",\"Expires\":1800000050}");
+        file(
+                "checks/state/2",
+                "{\"CheckID\":\"old\",\"Status\":\"passing\",\"Expires\":1799999999}");
+        ConsulMigration.Registrations read = read();
+        assertThat(read.checks())
+                .extracting(CheckDefinition::id, CheckDefinition::type, CheckDefinition::status)
+                .containsExactlyInAnyOrder(
+                        tuple("ttl", "ttl", "passing"),
+                        tuple("old", "ttl", "critical"),
+                        tuple("http", "http", "critical"),
+                        tuple("udp", "udp", "critical"));
+        assertThat(read.checks())
+                .filteredOn(each -> each.id().equals("http"))
+                .first()
+                .satisfies(http -> {
+                    assertThat(http.interval()).isEqualTo(Duration.ofSeconds(10));
+                    assertThat(http.ttl()).isNull();
+                    assertThat(http.kindMembers().get("Header")).hasToString("{\"A\":[\"b\"]}");
+                    assertThat(http.serviceId()).isEqualTo("web-1");
+                });
+        assertThat(read.refused()).singleElement().asString().contains("kind OSService");
+    }
+
+    @Test
+    void programsAreRunOnlyWhereTheApiMayRegisterThem() throws Exception {
+        file(
+                "checks/1",
+                "{\"Check\":{\"CheckID\":\"script\",\"Name\":\"c\"},\"ChkType\":{\"ScriptArgs\":[\"true\"],\"Interval\":10000000000}}");
+        assertThat(read(true).checks()).hasSize(1);
+        assertThat(read(false).checks()).isEmpty();
+        assertThat(read(false).refused())
+                .containsExactly("check script: enable_script_checks is false");
+    }
+
+    @Test
+    void whatCanNotBeReadIsNamed() throws Exception {
+        file("services/cut", "{\"Service\":{\"ID\":\"a\"");
+        assertThat(read().services()).isEmpty();
+        assertThat(read().refused()).singleElement().asString().contains("services/cut: ");
+    }
+
+    @Test
+    void onlyTheFirstStartTakesOver() throws Exception {
+        file("node-id", "88ADA96B-d328-722c-275e-3544b50d6acf\n");
+        String id = "88ada96b-d328-722c-275e-3544b50d6acf";
+        assertThat(ConsulMigration.begin(dir).nodeId("")).isEqualTo(id);
+        assertThat(ConsulMigration.begin(dir).nodeId("given")).isEqualTo("given");
+        Files.writeString(dir.resolve("format"), "1\n");
+        // It has begun and is not complete.
+        assertThat(ConsulMigration.begin(dir).nodeId("")).isEqualTo(id);
+        Files.delete(dir.resolve("consul-import"));
+        assertThat(ConsulMigration.begin(dir).nodeId("")).isEmpty();
+    }
+}

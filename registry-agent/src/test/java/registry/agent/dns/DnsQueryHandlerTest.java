@@ -1,0 +1,620 @@
+package registry.agent.dns;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.TreeSet;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.xbill.DNS.ClientSubnetOption;
+import org.xbill.DNS.DClass;
+import org.xbill.DNS.Flags;
+import org.xbill.DNS.Header;
+import org.xbill.DNS.Message;
+import org.xbill.DNS.Name;
+import org.xbill.DNS.OPTRecord;
+import org.xbill.DNS.Rcode;
+import org.xbill.DNS.Record;
+import org.xbill.DNS.SRVRecord;
+import org.xbill.DNS.Section;
+import org.xbill.DNS.TXTRecord;
+import org.xbill.DNS.Type;
+import registry.agent.CpuTime;
+import registry.agent.config.AgentConfig;
+import registry.agent.config.AgentConfig.MetricsTargets;
+import registry.agent.config.AgentConfig.Telemetry;
+import registry.agent.config.ConfigException;
+import registry.agent.config.ConfigLoader;
+import registry.agent.config.ConfigSources;
+import registry.agent.metrics.Metrics;
+import registry.api.json.Json;
+
+/** Answers as bytes, of a catalogue that stands still. Source: Consul 1.9.8. */
+class DnsQueryHandlerTest {
+    private final StubCatalog catalog = new StubCatalog();
+    private final Metrics metrics = metrics();
+
+    static Metrics metrics() {
+        return new Metrics(
+                new Telemetry(Duration.ofHours(1), "", "consul", true, MetricsTargets.NONE),
+                List.of());
+    }
+
+    private DnsQueryHandler responder(String settings) {
+        return new DnsQueryHandler(config(settings), catalog, metrics, true);
+    }
+
+    static AgentConfig config(String settings) {
+        var flags = Json.mapper().createObjectNode();
+        flags.put("server", true)
+                .put("bootstrap_expect", 1)
+                .put("data_dir", "/tmp/no-such-directory")
+                .put("bind_addr", "127.0.0.1")
+                .put("node_name", "n1");
+        try {
+            return ConfigLoader.load(
+                            new ConfigSources(false, List.of(), "", List.of(settings), flags))
+                    .config();
+        } catch (ConfigException e) {
+            throw new IllegalArgumentException(e);
+        }
+    }
+
+    /** A stranger, to whom answers are short. */
+    private static final DnsPeer STRANGER = client("8.8.8.8");
+
+    private static DnsPeer client(String address) {
+        return new DnsPeer(InetAddress.ofLiteral(address), InetAddress.ofLiteral("9.9.9.9"));
+    }
+
+    /** Reading it would take a second, on the only thread that reads datagrams. */
+    @Test
+    void thousandsOfNamesInChainsOfPointersAreNotRead() throws IOException {
+        byte[] question = query("web.service.consul.", Type.A).toWire();
+        var packet = ByteBuffer.allocate(65_535).put(question);
+        // A record without a type holds the chain: each pointer points at the one before.
+        int length = 16_000;
+        packet.put((byte) 0).putShort((short) Type.NULL).putShort((short) DClass.IN);
+        packet.putInt(0).putShort((short) length);
+        int target = Header.LENGTH;
+        for (int end = packet.position() + length; packet.position() < end; ) {
+            int at = packet.position();
+            packet.putShort((short) (0xC000 | target));
+            target = at;
+        }
+        short records = 1;
+        for (; packet.remaining() >= 12; records++) {
+            packet.putShort((short) (0xC000 | target)).putShort((short) Type.NULL);
+            packet.putShort((short) DClass.IN).putInt(0).putShort((short) 0);
+        }
+        packet.putShort(10, records);
+
+        byte[] whole = Arrays.copyOf(packet.array(), packet.position());
+        assertThat(responder("").answer(whole, true, STRANGER)).isNull();
+        assertThat(responder("").answer(question, true, STRANGER)).isNotNull();
+    }
+
+    /** Each name is a pointer to the one before it. */
+    private static byte[] chain(int bytes) {
+        int questions = (bytes - 19) / 6;
+        var packet = ByteBuffer.allocate(19 + 6 * questions);
+        packet.putInt(0x00010000).putShort((short) questions).position(12);
+        packet.put(new byte[] {1, 'a', 0, 0, 1, 0, 1});
+        for (int before = 12; packet.hasRemaining(); before = packet.position() - 2) {
+            packet.putShort((short) (0xC000 | before));
+        }
+        return packet.array();
+    }
+
+    @Test
+    void aLongMessageTakesItsShareOfTime() {
+        DnsQueryHandler responder = responder("{}");
+        var client =
+                new DnsPeer(InetAddress.getLoopbackAddress(), InetAddress.getLoopbackAddress());
+        CpuTime.assertGrowsWithInput(
+                2_000,
+                n -> {
+                    byte[] packet = chain(n);
+                    return () -> {
+                        for (int i = 0; i < 20; i++) {
+                            responder.answer(packet, true, client);
+                        }
+                    };
+                });
+    }
+
+    static Message query(String name, int type) throws IOException {
+        return Message.newQuery(Record.newRecord(new Name(name), type, DClass.IN));
+    }
+
+    static Message query(String name, int type, int size) throws IOException {
+        Message query = query(name, type);
+        query.addRecord(new OPTRecord(size, 0, 0), Section.ADDITIONAL);
+        return query;
+    }
+
+    private Message udp(DnsQueryHandler responder, Message query) throws IOException {
+        byte[] wire = query.toWire();
+        byte[] answer = responder.answer(wire, false, STRANGER);
+        assertThat(answer.length).isLessThanOrEqualTo(10 * wire.length);
+        return new Message(answer);
+    }
+
+    private Message udp(String name, int type) throws IOException {
+        return udp(responder("{}"), query(name, type));
+    }
+
+    private Message tcp(String name, int type) throws IOException {
+        return new Message(responder("{}").answer(query(name, type).toWire(), true, STRANGER));
+    }
+
+    private void many(int count) {
+        for (int i = 0; i < count; i++) {
+            catalog.node("m" + i, "10.1." + i / 200 + "." + i % 200, Map.of());
+            catalog.service("m" + i, "many", "", 9000 + i, "passing");
+        }
+    }
+
+    private static List<String> records(Message answer) {
+        return answer.getSection(Section.ANSWER).stream()
+                .map(record -> Type.string(record.getType()) + " " + record.rdataToString())
+                .toList();
+    }
+
+    /** Seen: hosts that speak both were not found by those who only speak IPv6. */
+    @Test
+    void nodesAndServicesHaveAddressesOfBothFamilies() throws IOException {
+        catalog.node("lan", "10.0.0.1", Map.of())
+                .tagged("lan", "lan_ipv6", "fd00::1")
+                .service("lan", "web", "", 80, "passing")
+                .service("lan", "own", "10.0.0.9", 80, "passing");
+        catalog.node("wan", "fd00::2", Map.of()).tagged("wan", "wan_ipv4", "192.0.2.2");
+        assertThat(records(udp("lan.node.consul.", Type.AAAA)))
+                .containsExactly("AAAA fd00:0:0:0:0:0:0:1");
+        assertThat(records(udp("lan.node.consul.", Type.A))).containsExactly("A 10.0.0.1");
+        assertThat(records(udp("wan.node.consul.", Type.A))).containsExactly("A 192.0.2.2");
+        assertThat(records(udp("web.service.consul.", Type.AAAA)))
+                .containsExactly("AAAA fd00:0:0:0:0:0:0:1");
+        assertThat(records(udp("own.service.consul.", Type.AAAA)))
+                .as("an address of its own is not that of the node")
+                .isEmpty();
+    }
+
+    /** As dnsmasq wants it, which otherwise asks again each time. */
+    @Test
+    void completeAnswersWithALifetimeMayBeCached() throws IOException {
+        catalog.node("n1", "10.0.0.1", Map.of())
+                .node("far", "far.example", Map.of())
+                .node("near", "n1.node.consul", Map.of());
+        DnsQueryHandler living =
+                responder("{\"dns_config\": {\"node_ttl\": \"30s\", \"soa\": {\"min_ttl\": 5}}}");
+        for (String name : List.of("n1.node.consul.", "near.node.consul.", "none.node.consul.")) {
+            assertThat(udp(living, query(name, Type.A)).getHeader().getFlag(Flags.RA))
+                    .as(name)
+                    .isTrue();
+            assertThat(udp(name, Type.A).getHeader().getFlag(Flags.RA)).as(name).isFalse();
+        }
+        for (String name : List.of("far.node.consul.", "elsewhere.example.")) {
+            assertThat(udp(living, query(name, Type.A)).getHeader().getFlag(Flags.RA))
+                    .as(name)
+                    .isFalse();
+        }
+        Message reverse = udp(living, query("1.0.0.10.in-addr.arpa.", Type.PTR));
+        assertThat(reverse.getSection(Section.ANSWER).getFirst().getTTL()).isEqualTo(30);
+        assertThat(reverse.getHeader().getFlag(Flags.RA)).isTrue();
+    }
+
+    @Test
+    void udpWithoutEdnsHasThreeAnswersAndAllOfThemInTime() throws IOException {
+        many(40);
+        var seen = new TreeSet<String>();
+        DnsQueryHandler responder = responder("{}");
+        for (int i = 0; i < 400; i++) {
+            Message answer = udp(responder, query("many.service.consul.", Type.A));
+            assertThat(answer.getSection(Section.ANSWER)).hasSize(3);
+            assertThat(answer.getHeader().getFlag(Flags.TC)).isFalse();
+            answer.getSection(Section.ANSWER).forEach(each -> seen.add(each.rdataToString()));
+        }
+        assertThat(seen).as("addresses in 400 answers").hasSize(40);
+    }
+
+    @Test
+    void queriesOfTheDomainAndOfAddressesAreMeasured() throws IOException {
+        catalog.node("a", "10.0.0.1", Map.of());
+        udp("a.node.consul.", Type.A);
+        udp("b.node.consul.", Type.A);
+        udp("1.0.0.10.in-addr.arpa.", Type.PTR);
+        udp("example.org.", Type.A);
+        assertThat(metrics.prometheus())
+                .contains("consul_dns_domain_query_count 2\n", "consul_dns_ptr_query_count 1\n");
+    }
+
+    @Test
+    void aPreparedQueryAnswersInItsOrderAndWithItsTtl() throws IOException {
+        many(3);
+        catalog.service("m0", "many", "", 9100, "critical");
+        catalog.query("q.dots", "many", "7s");
+        for (int i = 0; i < 20; i++) {
+            Message answer = tcp("Q.dots.query.dc1.consul.", Type.SRV);
+            assertThat(answer.getSection(Section.ANSWER))
+                    .extracting(each -> ((SRVRecord) each).getPort())
+                    // Which instances are healthy is the query's business.
+                    .containsExactly(9000, 9001, 9002, 9100);
+            assertThat(answer.getSection(Section.ANSWER)).allMatch(each -> each.getTTL() == 7);
+            assertThat(answer.getSection(Section.ADDITIONAL)).allMatch(each -> each.getTTL() == 7);
+        }
+        assertThat(catalog.lastParams())
+                .containsEntry("_agent", List.of("n1"))
+                .containsEntry("_ip", List.of("8.8.8.8"));
+    }
+
+    @Test
+    void withoutATtlOfItsOwnItHasTheServices() throws IOException {
+        many(1);
+        catalog.query("q", "many", "").query("none", "nothing", "");
+        DnsQueryHandler responder =
+                responder("{\"dns_config\":{\"service_ttl\":{\"many\":\"5s\"}}}");
+        Message answer = udp(responder, query("q.query.consul.", Type.A));
+        assertThat(answer.getSection(Section.ANSWER).getFirst().getTTL()).isEqualTo(5);
+        for (String name : List.of("none.query.consul.", "unknown.query.consul.")) {
+            Message missing = udp(responder, query(name, Type.A));
+            assertThat(missing.getRcode()).isEqualTo(Rcode.NXDOMAIN);
+            assertThat(missing.getSection(Section.AUTHORITY)).hasSize(1);
+        }
+    }
+
+    @Test
+    void whatIsOverTenfoldIsCutAndSaysSo() throws IOException {
+        many(200);
+        for (int type : new int[] {Type.A, Type.SRV}) {
+            Message query = query("many.service.consul.", type, 4096);
+            Message answer = udp(responder("{}"), query);
+            assertThat(answer.getHeader().getFlag(Flags.TC)).isTrue();
+            assertThat(answer.getSection(Section.ANSWER)).hasSizeGreaterThan(3);
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "127.0.0.1, true",
+        "::1, true",
+        "10.1.2.3, true",
+        "172.16.9.9, true",
+        "192.168.1.1, true",
+        "100.64.0.1, true",
+        "169.254.1.1, true",
+        "fe80::1, true",
+        "fd00::1, true",
+        // The machine asks itself by its public address.
+        "9.9.9.9, true",
+        "8.8.8.8, false",
+        "100.128.0.1, false",
+        "172.32.0.1, false",
+        "2001:db8::1, false",
+    })
+    void aClientNearbyGetsWhatItTakes(String address, boolean near) throws IOException {
+        many(40);
+        byte[] query = query("_many._tcp.service.consul.", Type.SRV, 8192).toWire();
+        var answer = new Message(responder("{}").answer(query, false, client(address)));
+        assertThat(answer.getSection(Section.ANSWER).size() == 40).isEqualTo(near);
+        assertThat(answer.getSection(Section.ADDITIONAL).size() == 41).isEqualTo(near);
+        assertThat(answer.getHeader().getFlag(Flags.TC)).isEqualTo(!near);
+    }
+
+    @Test
+    void anAnswerThatIsTooLongForTheClientSaysSo() throws IOException {
+        many(40);
+        byte[] query = query("many.service.consul.", Type.SRV, 1232).toWire();
+        var answer = new Message(responder("{}").answer(query, false, client("10.0.0.2")));
+        assertThat(answer.getSection(Section.ANSWER)).hasSizeBetween(10, 39);
+        assertThat(answer.getHeader().getFlag(Flags.TC)).isTrue();
+    }
+
+    @Test
+    void withoutEdnsAClientNearbyGetsFiveHundredAndTwelveBytes() throws IOException {
+        catalog.node("a", "10.0.0.1", Map.of("text", "x".repeat(400)));
+        byte[] query = query("a.node.consul.", Type.TXT).toWire();
+        byte[] answer = responder("{}").answer(query, false, client("10.0.0.2"));
+        assertThat(answer.length).isBetween(400, 512);
+    }
+
+    @Test
+    void ednsIsCappedAtOnePacket() throws IOException {
+        many(200);
+        // A long name would have room for more.
+        String label = "x".repeat(60);
+        catalog.service("m1", "long", "", 1, "passing", label + "." + label + "." + label);
+        for (int i = 0; i < 200; i++) {
+            catalog.service("m" + i, "wide", "", i, "passing", label + "." + label);
+        }
+        Message query = query(label + "." + label + ".wide.service.consul.", Type.A, 65_000);
+        byte[] answer = responder("{}").answer(query.toWire(), false, STRANGER);
+        assertThat(answer.length).isBetween(1200, 1232);
+    }
+
+    @Test
+    void anSrvAnswerIsCutWithWhatBelongsToIt() throws IOException {
+        many(2000);
+        Message answer = tcp("many.service.consul.", Type.SRV);
+        var targets =
+                answer.getSection(Section.ANSWER).stream()
+                        .map(each -> ((SRVRecord) each).getTarget())
+                        .toList();
+        assertThat(targets).hasSizeBetween(900, 1024);
+        assertThat(answer.getSection(Section.ADDITIONAL))
+                .extracting(Record::getName)
+                .containsExactlyInAnyOrderElementsOf(targets);
+    }
+
+    @Test
+    void aSubnetOfTheClientIsEchoed() throws Exception {
+        many(1);
+        Message query = query("many.service.consul.", Type.A);
+        query.addRecord(
+                new OPTRecord(
+                        1000,
+                        0,
+                        0,
+                        0,
+                        new ClientSubnetOption(24, InetAddress.ofLiteral("10.2.3.0"))),
+                Section.ADDITIONAL);
+        OPTRecord opt = udp(responder("{}"), query).getOPT();
+        assertThat(opt.getPayloadSize()).isEqualTo(1000);
+        assertThat(opt.getOptions())
+                .singleElement()
+                .isInstanceOfSatisfying(
+                        ClientSubnetOption.class,
+                        subnet -> assertThat(subnet.getSourcePrefixLength()).isEqualTo(24));
+    }
+
+    @Test
+    void onlyPassingLeavesOutWarnings() throws IOException {
+        catalog.node("a", "10.0.0.1", Map.of());
+        catalog.service("a", "web", "10.0.0.2", 80, "passing");
+        catalog.service("a", "web", "10.0.0.3", 80, "warning");
+        catalog.service("a", "web", "10.0.0.4", 80, "critical");
+        assertThat(udp("web.service.consul.", Type.A).getSection(Section.ANSWER)).hasSize(2);
+        Message strict =
+                udp(
+                        responder("{\"dns_config\": {\"only_passing\": true}}"),
+                        query("web.service.consul.", Type.A));
+        assertThat(strict.getSection(Section.ANSWER))
+                .extracting(Record::rdataToString)
+                .containsExactly("10.0.0.2");
+    }
+
+    @Test
+    void settingsOfTtlLimitAndSoa() throws IOException {
+        many(5);
+        DnsQueryHandler responder =
+                responder(
+                        """
+                        {"dns_config": {"node_ttl": "7s", "a_record_limit": 2,
+                         "service_ttl": {"*": "1s", "ma*": "2s", "man*": "3s"},
+                         "soa": {"refresh": 1, "retry": 2, "expire": 3, "min_ttl": 4}}}
+                        """);
+        Message answer = udp(responder, query("many.service.consul.", Type.A));
+        assertThat(answer.getSection(Section.ANSWER))
+                .hasSize(2)
+                .allMatch(record -> record.getTTL() == 3);
+        assertThat(udp(responder, query("m1.node.consul.", Type.A)).getSection(Section.ANSWER))
+                .allMatch(record -> record.getTTL() == 7);
+        assertThat(
+                        udp(responder, query("none.consul.", Type.A))
+                                .getSection(Section.AUTHORITY)
+                                .getFirst()
+                                .rdataToString())
+                .matches("ns\\.consul\\. hostmaster\\.consul\\. \\d+ 1 2 3 4");
+    }
+
+    @Test
+    void truncationIsSaidWhenItIsWanted() throws IOException {
+        many(5);
+        Message answer =
+                udp(
+                        responder("{\"dns_config\": {\"enable_truncate\": true}}"),
+                        query("many.service.consul.", Type.A));
+        assertThat(answer.getHeader().getFlag(Flags.TC)).isTrue();
+    }
+
+    @Test
+    void withoutCompressionAnswersSayTheSame() throws IOException {
+        many(3);
+        Message query = query("many.service.consul.", Type.A);
+        byte[] plain =
+                responder("{\"dns_config\": {\"disable_compression\": true}}")
+                        .answer(query.toWire(), true, STRANGER);
+        byte[] compressed = responder("{}").answer(query.toWire(), true, STRANGER);
+        assertThat(plain.length).isGreaterThan(compressed.length);
+        assertThat(new Message(plain).getSection(Section.ANSWER))
+                .containsExactlyInAnyOrderElementsOf(
+                        new Message(compressed).getSection(Section.ANSWER));
+    }
+
+    @Test
+    void aSecondDomainAnswersInItsOwnNames() throws IOException {
+        many(1);
+        Message answer =
+                udp(
+                        responder("{\"alt_domain\": \"corp.example.\"}"),
+                        query("many.service.corp.example.", Type.SRV));
+        assertThat(((SRVRecord) answer.getSection(Section.ANSWER).getFirst()).getTarget())
+                .hasToString("m0.node.dc1.corp.example.");
+    }
+
+    @Test
+    void hostNamesOfTheDomainAreFollowedButNotForEver() throws IOException {
+        catalog.node("loop", "loop.node.consul", Map.of());
+        catalog.node("alias", "end.node.consul", Map.of());
+        catalog.node("end", "10.0.0.9", Map.of());
+        assertThat(udp("alias.node.consul.", Type.A).getSection(Section.ANSWER))
+                .extracting(record -> Type.string(record.getType()))
+                .containsExactly("CNAME", "A");
+        assertThat(udp("loop.node.consul.", Type.A).getSection(Section.ANSWER)).hasSize(4);
+    }
+
+    @Test
+    void metadataIsTextHoweverOddItIs() throws IOException {
+        String value = "\"q\\ü".repeat(60);
+        catalog.node("odd", "10.0.0.1", Map.of("a", value, "rfc1035-b", "bare"));
+        List<Record> texts = udp("odd.node.consul.", Type.TXT).getSection(Section.ANSWER);
+        assertThat(texts).isEmpty();
+        texts = tcp("odd.node.consul.", Type.TXT).getSection(Section.ANSWER);
+        assertThat(texts).hasSize(2);
+        var bytes = new ByteArrayOutputStream();
+        ((TXTRecord) texts.getFirst())
+                .getStringsAsByteArrays()
+                .forEach(chunk -> bytes.writeBytes(chunk));
+        assertThat(bytes.toString(StandardCharsets.UTF_8)).isEqualTo("a=" + value);
+    }
+
+    /** Resolvers ask for one label more at a time, and take NXDOMAIN for the end of all below. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "consul.",
+                "dc1.consul.",
+                "service.consul.",
+                "service.dc1.consul.",
+                "node.consul.",
+                "query.consul.",
+                "addr.consul.",
+                "_tcp.service.consul.",
+                "_v1.consul.",
+                "_web._v1.consul.",
+                "b.web.service.consul.",
+                "Com.node.consul.",
+                "example.com.node.dc1.consul.",
+                "dots.query.consul.",
+                "_tcp.query.consul.",
+                "10.in-addr.arpa.",
+                "0.0.10.in-addr.arpa.",
+                "d.f.ip6.arpa.",
+            })
+    void aNameWithOthersBelowExists(String name) throws IOException {
+        catalog.node("a.example.com", "10.0.0.1", Map.of())
+                .node("six", "fd00::6", Map.of())
+                .service("six", "web", "", 80, "passing", "a.b")
+                .query("q.dots", "web", "");
+        for (int type : new int[] {Type.A, Type.DS, Type.HTTPS}) {
+            Message answer = udp(name, type);
+            assertThat(Rcode.string(answer.getRcode())).isEqualTo("NOERROR");
+            assertThat(answer.getSection(Section.ANSWER)).isEmpty();
+            assertThat(answer.getSection(Section.AUTHORITY)).hasSize(1);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "web.service.consul.",
+                "a.node.consul.",
+                "0a000001.addr.consul.",
+                "q.query.consul."
+            })
+    void addressesAnswerNoOtherQuestions(String name) throws IOException {
+        catalog.node("a", "10.0.0.1", Map.of())
+                .service("a", "web", "", 80, "passing")
+                .query("q", "web", "");
+        for (int type :
+                new int[] {Type.DS, Type.DNSKEY, Type.HTTPS, Type.CAA, Type.MX, Type.AAAA}) {
+            Message answer = udp(name, type);
+            assertThat(answer.getRcode()).isEqualTo(Rcode.NOERROR);
+            assertThat(answer.getSection(Section.ANSWER)).as(Type.string(type)).isEmpty();
+        }
+    }
+
+    @Test
+    void anInstanceIsFoundByItsAddressInOneRead() throws IOException {
+        catalog.node("a", "10.0.0.1", Map.of());
+        for (int n = 0; n < 20; n++) {
+            catalog.service("a", "s" + n, "10.0.1." + n, 80, "passing");
+        }
+        assertThat(udp("7.1.0.10.in-addr.arpa.", Type.PTR).getSection(Section.ANSWER).getFirst())
+                .hasToString("7.1.0.10.in-addr.arpa.\t0\tIN\tPTR\ts7.service.dc1.consul.");
+        assertThat(catalog.reads()).isEqualTo(1);
+    }
+
+    @Test
+    void nodesWithNamesThatAreNoLabelsAreNamedByTheirAddress() throws IOException {
+        String name = "n".repeat(70);
+        catalog.node(name, "10.0.0.1", Map.of()).service(name, "web", "", 80, "passing");
+        Message answer = udp("web.service.consul.", Type.SRV);
+        assertThat(((SRVRecord) answer.getSection(Section.ANSWER).getFirst()).getTarget())
+                .hasToString("0a000001.addr.dc1.consul.");
+    }
+
+    @Test
+    void withoutServersItIsTheServersFault() throws IOException {
+        catalog.down();
+        assertThat(udp("web.service.consul.", Type.A).getRcode()).isEqualTo(Rcode.SERVFAIL);
+    }
+
+    @Test
+    void theLastAnswersOfAnotherDatacenterStayWhileItIsAway() throws IOException {
+        catalog.node("a", "10.0.0.1", Map.of()).service("a", "web", "", 80, "passing");
+        DnsQueryHandler responder = responder("");
+        Message web = query("web.service.far.consul.", Type.A);
+        List<Record> found = udp(responder, web).getSection(Section.ANSWER);
+        assertThat(found).hasSize(1);
+        assertThat(udp(responder, query("api.service.far.consul.", Type.A)).getRcode())
+                .isEqualTo(Rcode.NXDOMAIN);
+        catalog.down();
+        assertThat(udp(responder, web).getSection(Section.ANSWER)).isEqualTo(found);
+        assertThat(udp(responder, query("api.service.far.consul.", Type.A)).getRcode())
+                .isEqualTo(Rcode.SERVFAIL);
+    }
+
+    @Test
+    void aDatacenterThatMayStillBeFoundIsNotMissing() throws IOException {
+        assertThat(udp("web.service.dc2.consul.", Type.A).getRcode()).isEqualTo(Rcode.NXDOMAIN);
+        catalog.lacksDatacenters();
+        assertThat(udp("web.service.dc2.consul.", Type.A).getRcode()).isEqualTo(Rcode.SERVFAIL);
+        assertThat(udp("dc2.consul.", Type.A).getRcode()).isEqualTo(Rcode.NXDOMAIN);
+    }
+
+    @Test
+    void othersThanQueriesAreNotImplemented() throws IOException {
+        Message query = query("web.service.consul.", Type.A);
+        query.getHeader().setOpcode(5);
+        assertThat(udp(responder("{}"), query).getRcode()).isEqualTo(Rcode.NOTIMP);
+        assertThat(udp("consul.", Type.AXFR).getRcode()).isEqualTo(Rcode.NOTIMP);
+    }
+
+    @Test
+    void answersAreNotAnswered() throws IOException {
+        Message answer = query("web.service.consul.", Type.A);
+        answer.getHeader().setFlag(Flags.QR);
+        assertThat(responder("{}").answer(answer.toWire(), false, STRANGER)).isNull();
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {1, 2, 3})
+    void garbageIsHarmless(long seed) throws IOException {
+        many(3);
+        DnsQueryHandler responder = responder("{}");
+        var random = new Random(seed);
+        byte[] good = query("many.service.consul.", Type.SRV, 4096).toWire();
+        for (int i = 0; i < 5000; i++) {
+            byte[] packet = random.nextBoolean() ? good.clone() : new byte[random.nextInt(80)];
+            for (int j = 0; j < 1 + random.nextInt(4) && packet.length > 0; j++) {
+                packet[random.nextInt(packet.length)] = (byte) random.nextInt();
+            }
+            byte[] answer = responder.answer(packet, false, STRANGER);
+            if (answer != null) {
+                assertThat(new Header(answer).getFlag(Flags.QR)).isTrue();
+            }
+        }
+    }
+}

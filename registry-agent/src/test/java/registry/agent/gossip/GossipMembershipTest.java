@@ -1,0 +1,239 @@
+package registry.agent.gossip;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+import static registry.agent.gossip.TestNode.LOOPBACK;
+import static registry.agent.gossip.TestNode.awaitAll;
+import static registry.agent.gossip.TestNode.freePort;
+import static registry.agent.gossip.TestNode.kill;
+import static registry.agent.gossip.TestNode.node;
+import static registry.agent.gossip.TestNode.start;
+import static registry.agent.gossip.TestNode.statusOf;
+
+import java.io.IOException;
+import java.net.DatagramPacket;
+import java.net.DatagramSocket;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.SocketTimeoutException;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.agent.gossip.Datagram.Kind;
+import registry.api.ApiException;
+import registry.api.Member;
+import registry.server.leader.MembershipView.State;
+
+@Execution(ExecutionMode.CONCURRENT)
+class GossipMembershipTest {
+    @Test
+    void aNodeAloneIsAliveWithItsTags() throws IOException {
+        int port = freePort();
+        try (var alone = start(node("n1", port))) {
+            Member self = alone.self();
+            assertThat(self.name()).isEqualTo("n1");
+            assertThat(self.port()).isEqualTo(port);
+            assertThat(self.status()).isEqualTo(Member.ALIVE);
+            assertThat(self.tags()).containsEntry("role", "consul");
+            assertThat(alone.members()).containsExactly(self);
+        }
+    }
+
+    @Test
+    void aTakenPortIsRefusedByName() throws IOException {
+        try (var taken = new ServerSocket(0, 1, LOOPBACK)) {
+            int port = taken.getLocalPort();
+            assertThatThrownBy(() -> start(node("n1", port)))
+                    .isInstanceOf(IOException.class)
+                    .hasMessageContaining("ports.serf_lan: listen tcp 127.0.0.1:" + port)
+                    .hasMessageContaining("in use");
+        }
+    }
+
+    @Test
+    void joiningNobodySaysWhom() throws IOException {
+        int dead = freePort();
+        try (var alone = start(node("n1", freePort()))) {
+            assertThatThrownBy(() -> alone.join(List.of("127.0.0.1:" + dead)))
+                    .isInstanceOf(ApiException.class)
+                    .hasMessage(
+                            "1 error occurred:\n\t* Failed to join 127.0.0.1: dial tcp 127.0.0.1:"
+                                    + dead
+                                    + ": connect: connection refused\n\n");
+            assertThatThrownBy(() -> alone.forceLeave("nope", false))
+                    .hasMessage("agent: No node found with name 'nope'");
+        }
+    }
+
+    @Test
+    void whoBeginsALittleLaterIsStillFound() throws Exception {
+        int port = freePort();
+        try (var early = start(node("n2", freePort(), port));
+                var late = start(node("n1", port))) {
+            awaitAll(List.of(late, early), 2);
+        }
+    }
+
+    @Test
+    void whomOthersCallDeadIsAskedFirst() throws Exception {
+        int first = freePort();
+        try (var n1 = start(node("n1", first));
+                var n2 = start(node("n2", freePort(), first));
+                var n3 = start(node("n3", freePort(), first))) {
+            awaitAll(List.of(n1, n2, n3), 3);
+            var seen = new CopyOnWriteArrayList<Integer>();
+            n1.onChange(() -> seen.add(statusOf(n1, "n3")));
+            long version = n3.ownRecord().version();
+            MemberRecord rumour = n3.ownRecord().in(State.FAILED, System.currentTimeMillis());
+            n2.protocol()
+                    .tell(
+                            List.of(new InetSocketAddress(LOOPBACK, first)),
+                            GossipMessage.of(null, 0, List.of(rumour)));
+            // It hears of it and says that it is alive, with a new version of its record.
+            await().atMost(20, TimeUnit.SECONDS)
+                    .until(() ->
+                            n1.table().find("n3").map(MemberRecord::version).orElse(0L) > version);
+            assertThat(seen).doesNotContain(Member.FAILED);
+        }
+    }
+
+    @Test
+    void whoIsRestartedHasNeverFailed() throws Exception {
+        int first = freePort();
+        int second = freePort();
+        try (var n1 = start(node("n1", first));
+                var n2 = start(node("n2", second, first))) {
+            awaitAll(List.of(n1, n2), 2);
+            var seen = new CopyOnWriteArrayList<Integer>();
+            n1.onChange(() -> seen.add(statusOf(n1, "n2")));
+            UUID before = n2.ownRecord().process();
+            kill(n2);
+            try (var again = start(node("n2", second, first))) {
+                await().atMost(10, TimeUnit.SECONDS)
+                        .untilAsserted(() -> {
+                            assertThat(n1.table().ofProcess(before)).isEmpty();
+                            assertThat(statusOf(again, "n1")).isEqualTo(Member.ALIVE);
+                        });
+                assertThat(seen).containsOnly(Member.ALIVE);
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"N2,id-other", "other,id-n2"})
+    void whoeverTakesTheNameOrTheIdOfALivingMemberIsRefused(String name, String id)
+            throws IOException {
+        int first = freePort();
+        int second = freePort();
+        try (var n1 = start(node("n1", first));
+                var n2 = start(node("n2", second, first))) {
+            awaitAll(List.of(n1, n2), 2);
+            assertThatThrownBy(() -> start(node(name, freePort(), first).withId(id)))
+                    .isInstanceOf(IOException.class)
+                    .hasMessageContaining(
+                            "node name \"n2\" with node id id-n2 belongs to a member that is alive at 127.0.0.1:"
+                                    + second);
+            assertThat(statusOf(n1, "n2")).isEqualTo(Member.ALIVE);
+            assertThat(n1.members()).hasSize(2);
+        }
+    }
+
+    @Test
+    void factsAndEventsReachAllAndNodesThatMeetLaterBecomeOneCluster() throws IOException {
+        int first = freePort();
+        try (var n1 = start(node("n1", first));
+                var n2 = start(node("n2", freePort()))) {
+            n1.publish(new TreeMap<>(Map.of("raft_id", "one")));
+            assertThat(n2.join(List.of("127.0.0.1:" + first))).isEqualTo(1);
+            awaitAll(List.of(n1, n2), 2);
+            await().untilAsserted(() ->
+                    assertThat(n2.all())
+                            .filteredOn(peer -> peer.name().equals("n1"))
+                            .singleElement()
+                            .returns("one", peer -> peer.facts().get("raft_id")));
+            n2.publish(new TreeMap<>(Map.of("raft_id", "two")));
+            await().untilAsserted(() ->
+                    assertThat(n1.all())
+                            .filteredOn(peer -> peer.name().equals("n2"))
+                            .singleElement()
+                            .returns("two", peer -> peer.facts().get("raft_id")));
+            assertThat(n1.members().getLast().tags()).doesNotContainKey("raft_id");
+
+            n1.fire(new UserEvent("e1", "deploy", new byte[] {1}, "", "", "", 1, 0));
+            await().untilAsserted(() ->
+                    assertThat(n2.events().all())
+                            .singleElement()
+                            .returns("deploy", UserEvent::name)
+                            .returns(2L, UserEvent::lTime));
+        }
+    }
+
+    /** As an agent does at its start. */
+    @Test
+    void whatIsSaidBeforeItOpensHoldsAfterIt() throws Exception {
+        var changes = new AtomicInteger();
+        try (var membership = TestNode.prepare(node("n1", freePort()))) {
+            membership.onChange(changes::incrementAndGet);
+            membership.publish(new TreeMap<>(Map.of("raft_id", "r1")));
+            assertThat(membership.all()).isEmpty();
+            assertThat(membership.self().name()).isEqualTo("n1");
+            membership.openInBackground();
+            membership.awaitOpened();
+            await().untilAsserted(() -> {
+                assertThat(membership.all())
+                        .singleElement()
+                        .satisfies(self -> assertThat(self.facts()).containsEntry("raft_id", "r1"));
+                assertThat(changes.get()).isPositive();
+            });
+        }
+    }
+
+    @Test
+    void randomDatagramsAndBytesDoNothing() throws Exception {
+        int first = freePort();
+        long seed = Long.getLong("registry.seed", 1);
+        var random = new Random(seed);
+        try (var n1 = start(node("n1", first));
+                var n2 = start(node("n2", freePort(), first));
+                var socket = new DatagramSocket(0, LOOPBACK)) {
+            awaitAll(List.of(n1, n2), 2);
+            for (int i = 0; i < 2_000; i++) {
+                byte[] junk = new byte[random.nextInt(100)];
+                random.nextBytes(junk);
+                if (junk.length > 4 && random.nextBoolean()) {
+                    ByteBuffer.wrap(junk).putInt(0x52474631 + random.nextInt(2));
+                }
+                socket.send(new DatagramPacket(junk, junk.length, LOOPBACK, first));
+            }
+            var asker = (InetSocketAddress) socket.getLocalSocketAddress();
+            var id = (org.jgroups.util.UUID) n1.protocol().addr();
+            var n1Process = new UUID(id.getMostSignificantBits(), id.getLeastSignificantBits());
+            byte[] ping =
+                    new Datagram(Kind.PING, UUID.randomUUID(), n1Process, n1Process, asker).bytes();
+            var answer = new DatagramPacket(new byte[100], 100);
+            socket.setSoTimeout(100);
+            await("it still answers, seed " + seed)
+                    .ignoreException(SocketTimeoutException.class)
+                    .until(() -> {
+                        socket.send(new DatagramPacket(ping, ping.length, LOOPBACK, first));
+                        socket.receive(answer);
+                        return true;
+                    });
+            assertThat(Datagram.read(answer.getData(), answer.getLength()).kind())
+                    .isEqualTo(Kind.ACK);
+            awaitAll(List.of(n1, n2), 2);
+        }
+    }
+}

@@ -1,0 +1,41 @@
+package registry.agent.gossip;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+import registry.agent.gossip.GossipMessage.KeyringAnswer;
+import registry.agent.gossip.GossipMessage.KeyringAsk;
+import registry.rpc.encryption.Keyring;
+
+class KeyringManagerTest {
+    private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
+
+    /** It was sent on a connection that ended with its key. */
+    @Test
+    void whoMissedARequestIsAskedAgain() throws Exception {
+        try (var rounds =
+                new KeyringManager(
+                        Keyring.of(
+                                new Keyring.Config(KEY, true, true, false, true, List.of()), null),
+                        "a")) {
+            List<KeyringAsk> asked = new ArrayList<>();
+            KeyringReport report =
+                    rounds.run(
+                            KeyringOp.LIST,
+                            "",
+                            Set.of("b"),
+                            ask -> {
+                                asked.add(ask);
+                                if (asked.size() > 1) {
+                                    rounds.onAnswer(
+                                            new KeyringAnswer(ask.round(), "b", "", List.of(KEY)));
+                                }
+                            });
+            assertThat(report.errors()).isEmpty();
+            assertThat(report.keys()).containsEntry(KEY, 2);
+        }
+    }
+}

@@ -1,0 +1,94 @@
+package registry.agent.gossip;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class NameConflictResolverTest {
+    private final NameConflictResolver check = new NameConflictResolver();
+    private long now = 1_000;
+
+    private void everyHalfSecond(int seconds, Runnable what) {
+        for (int i = 0; i < 2 * seconds; i++) {
+            now += 500;
+            what.run();
+        }
+    }
+
+    /** Whether this node has to give up after each claim. */
+    private List<Boolean> claims(int seconds) {
+        var verdicts = new ArrayList<Boolean>();
+        everyHalfSecond(seconds, () -> verdicts.add(check.claimed(now)));
+        return verdicts;
+    }
+
+    private boolean passes() {
+        return check.passes(now, true, 0);
+    }
+
+    @Test
+    void whatOthersSayNeverStopsANode() {
+        everyHalfSecond(2, () -> check.doubted(now));
+        assertThat(passes()).as("the other may answer yet").isFalse();
+        everyHalfSecond(3_600, () -> check.doubted(now));
+        assertThat(passes()).as("it never did").isTrue();
+    }
+
+    @Test
+    void aLivingProcessKeepsItsName() {
+        assertThat(claims(8)).containsOnly(false);
+        assertThat(passes()).isFalse();
+        assertThat(claims(1)).contains(true);
+    }
+
+    @Test
+    void aProcessThatFallsSilentLosesItsName() {
+        claims(5);
+        everyHalfSecond(2, () -> check.doubted(now));
+        assertThat(passes()).isFalse();
+        now += 3_000;
+        assertThat(passes()).isTrue();
+    }
+
+    @Test
+    void aNodeThatWasAcceptedGoesOn() {
+        check.welcome();
+        assertThat(passes()).isTrue();
+        check.accept();
+        assertThat(claims(100)).containsOnly(false);
+    }
+
+    /** Two clones that start together both pass the check, but a server stores only one of them. */
+    @Test
+    void nodeThatNoServerHasAcceptedGivesWay() {
+        check.welcome();
+        assertThat(passes()).isTrue();
+        assertThat(claims(100)).contains(true);
+    }
+
+    /** It began alone, as it may when the others answer too late. */
+    @Test
+    void aNodeThatMeetsOthersLaterIsAcceptedAfterAWhile() {
+        assertThat(check.passes(now, false, now)).isTrue();
+        assertThat(check.hasMetOthers()).isFalse();
+        check.metOthers(now);
+        assertThat(check.isAccepted()).isFalse();
+        everyHalfSecond(12, () -> check.metOthers(now));
+        assertThat(check.isAccepted()).isTrue();
+    }
+
+    @Test
+    void aNodeThatMeetsTheHolderOfItsNameLaterGivesWay() {
+        assertThat(check.passes(now, false, now)).isTrue();
+        everyHalfSecond(
+                8,
+                () -> {
+                    check.metOthers(now);
+                    check.claimed(now);
+                });
+        assertThat(check.isAccepted()).isFalse();
+        assertThat(claims(1)).contains(true);
+    }
+}

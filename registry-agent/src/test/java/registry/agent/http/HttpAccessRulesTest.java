@@ -1,0 +1,150 @@
+package registry.agent.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** By which names an agent may be asked, and by whom. */
+class HttpAccessRulesTest {
+    private static final String BROWSER = "Mozilla/5.0 (X11; Linux x86_64) Chrome/156.0.0.0";
+    private static final InetAddress HERE = InetAddress.getLoopbackAddress();
+    private static final InetAddress ELSEWHERE = InetAddress.ofLiteral("10.0.0.9");
+
+    private final HttpAccessRules guards =
+            new HttpAccessRules(
+                    TestApi.config(
+                            """
+                            {"http_config": {"allowed_hosts": ["Registry.Example.org."]}, "alt_domain": "alt"}
+                            """));
+
+    private boolean reads(String host, InetAddress client, String agent) {
+        var headers = Map.of("Host", host, "User-Agent", agent);
+        return guards.hostFault(client, headers::get) == null;
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "localhost",
+                "LOCALHOST:8500",
+                "localhost.:8500",
+                "app.localhost:8500",
+                "127.0.0.1:8500",
+                "127.1:8500",
+                "2130706433",
+                "0x7f.1",
+                "[::1]:8500",
+                "[::1]",
+                "::1",
+                "[fe80::1%25eth0]:8500",
+                "[127.0.0.1]:8500",
+                "n1",
+                "n1.node.consul:8500",
+                "N1.node.dc1.consul.",
+                "consul.service.consul:8500",
+                "consul.service.dc1.alt",
+                "registry.example.org",
+                "REGISTRY.example.org.:443"
+            })
+    void everybodyMayAskByNamesOfTheAgent(String host) {
+        assertThat(reads(host, HERE, BROWSER)).isTrue();
+        assertThat(reads(host, HERE, "curl/8.5.0")).isTrue();
+        assertThat(reads(host, ELSEWHERE, BROWSER)).isTrue();
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "rebound.example:8500",
+                "localhost.rebound.example",
+                "127.0.0.1.rebound.example:8500",
+                "n1.rebound.example",
+                "evil.service.consul:8500",
+                "n2.node.consul",
+                "consul.service.consul.rebound.example",
+                "sub.registry.example.org",
+                "registry.example.org.evil"
+            })
+    void onThisMachineNobodyMayAskByANameOfSomebodyElse(String host) {
+        assertThat(reads(host, HERE, BROWSER)).isFalse();
+        assertThat(reads(host, HERE, "curl/8.5.0")).isFalse();
+        assertThat(reads(host, ELSEWHERE, BROWSER)).isFalse();
+        assertThat(reads(host, ELSEWHERE, "curl/8.5.0")).isTrue();
+        assertThat(reads(host, null, "curl/8.5.0")).isTrue();
+    }
+
+    /** Firefox lets pages change the name of the browser. */
+    @Test
+    void browsersAreKnownByWhatAPageCannotLeaveOut() {
+        var page = new HashMap<>(Map.of("Host", "rebound.example", "Accept-Language", ""));
+        assertThat(guards.hostFault(ELSEWHERE, page::get)).isNotNull();
+        page.put("Sec-Fetch-Mode", "cors");
+        assertThat(guards.hostFault(ELSEWHERE, page::get)).as("fetch of Node").isNull();
+    }
+
+    /**
+     * Sidecars pass requests on from a loopback address, and Docker Desktop does for containers.
+     */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "consul:8500",
+                "host.docker.internal:8500",
+                "consul-server.infra.svc:8500",
+                "consul-server.infra.svc.cluster.local:8500"
+            })
+    void programsMayAskByNamesThatOnlyTheirContainersKnow(String host) {
+        assertThat(reads(host, HERE, "Consul-Client/1.0")).isTrue();
+        assertThat(reads(host, HERE, BROWSER)).isFalse();
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "Mozilla/5.0 (Windows NT; Windows NT 10.0; en-US) WindowsPowerShell/5.1.20348.2849",
+                "Mozilla/5.0 (Windows NT 10.0; Microsoft Windows 10.0.20348; en-US) PowerShell/7.4.6"
+            })
+    void treatsPowerShellLikeOtherPrograms(String userAgent) {
+        assertThat(reads("consul:8500", HERE, userAgent)).isTrue();
+        assertThat(reads("consul.example.com", ELSEWHERE, userAgent)).isTrue();
+        assertThat(reads("rebound.example", HERE, userAgent)).isFalse();
+        var spoofingPage =
+                Map.of("Host", "consul", "User-Agent", userAgent, "Accept-Language", "en");
+        assertThat(guards.hostFault(HERE, spoofingPage::get)).isNotNull();
+    }
+
+    @Test
+    void namesOfTheMachineAreItsOwn() throws IOException {
+        String name = Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
+        assertThat(reads(name + ":8500", HERE, BROWSER)).isTrue();
+    }
+
+    @Test
+    void whatAPageSaysOfItsHostCountsForNothing() {
+        var headers = Map.of("Host", "rebound.example", "X-Forwarded-Host", "localhost");
+        assertThat(guards.hostFault(HERE, headers::get))
+                .isEqualTo(
+                        "Host \"rebound.example\" is no name of this agent, see http_config.allowed_hosts");
+    }
+
+    @Test
+    void anOldRequestWithoutHostIsAnswered() throws IOException {
+        try (var api = TestApi.start();
+                Wire wire = api.wire()) {
+            wire.send("GET /v1/status/leader HTTP/1.0\r\n\r\n");
+            assertThat(wire.response().status()).isEqualTo(200);
+            assertThat(api.send("GET", "/v1/none", "Host: rebound.example").status())
+                    .isEqualTo(403);
+            assertThat(api.send("GET", "/v1/none", "Host: consul", "Accept-Language:").status())
+                    .isEqualTo(403);
+        }
+    }
+}

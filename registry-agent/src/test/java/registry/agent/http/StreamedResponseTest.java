@@ -1,0 +1,142 @@
+package registry.agent.http;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.util.concurrent.CountDownLatch;
+import java.util.zip.GZIPInputStream;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.ValueSource;
+import registry.api.ApiException;
+import registry.common.limit.ClientQuota;
+
+/** Large answers are written while their clients take them. */
+@ParameterizedClass(name = "server: {0}")
+@ValueSource(booleans = {true, false})
+class StreamedResponseTest {
+    @Parameter boolean isServer;
+
+    private static final byte[] ROW = "[0123456789]".repeat(10_000).getBytes(US_ASCII);
+    private static final int ROWS = 50;
+
+    @AutoClose private TestApi api;
+
+    @BeforeEach
+    void start() throws IOException {
+        api = TestApi.start("{}", isServer);
+        api.servers.content =
+                out -> {
+                    for (int n = 0; n < ROWS; n++) {
+                        out.write(ROW);
+                    }
+                };
+    }
+
+    @Test
+    void allOfItArrivesPlainOrZipped() throws IOException {
+        try (Wire wire = api.wire()) {
+            wire.get("/v1/kv/?recurse");
+            Wire.Response plain = wire.response();
+            assertThat(plain.header("X-Consul-Index")).isNotNull();
+            assertThat(plain.body()).hasSize(ROW.length * ROWS);
+            // The connection is good for the next request.
+            wire.request("GET", "/v1/kv/?recurse", null, "Accept-Encoding: gzip");
+            Wire.Response zipped = wire.response();
+            assertThat(zipped.header("Content-Encoding")).isEqualTo("gzip");
+            try (var in = new GZIPInputStream(new ByteArrayInputStream(zipped.body()))) {
+                assertThat(in.readAllBytes()).isEqualTo(plain.body());
+            }
+        }
+    }
+
+    /** Its next request may come while the thread that answered is still at the end of that. */
+    @Test
+    void whoAsksAgainAtOnceIsAnswered() throws IOException {
+        byte[] large = "x".repeat(1 << 20).getBytes(US_ASCII);
+        api.servers.content = out -> out.write(large);
+        try (Wire wire = api.wire()) {
+            for (int n = 0; n < 300; n++) {
+                wire.request("PUT", "/v1/kv/a", new byte[0]);
+                assertThat(wire.response().status()).isEqualTo(200);
+                wire.get("/v1/kv/?recurse");
+                assertThat(wire.response().body()).hasSameSizeAs(large);
+            }
+        }
+    }
+
+    /** A few that read the same large tree may not take the memory of all. */
+    @Test
+    void soIsThatOfATransaction() throws IOException {
+        api.servers.content =
+                out -> {
+                    out.write("{\"Results\":[".getBytes(US_ASCII));
+                    for (int n = 0; n < ROWS; n++) {
+                        out.write(ROW);
+                    }
+                    out.write("],\"Errors\":null}".getBytes(US_ASCII));
+                };
+        byte[] read = "[{\"KV\":{\"Verb\":\"get-tree\",\"Key\":\"a\"}}]".getBytes(US_ASCII);
+        Wire.Response answer = api.send("PUT", "/v1/txn", read);
+        assertThat(answer.status()).isEqualTo(200);
+        assertThat(answer.text())
+                .startsWith("{\"Results\":[[0123456789]")
+                .hasSizeGreaterThan(ROW.length * ROWS)
+                .contains("],\"Errors\":null}");
+    }
+
+    /** Without the last chunk nobody takes half an answer for a whole one. */
+    @Test
+    void anAnswerThatEndsEarlyBreaksTheConnection() throws IOException {
+        api.servers.content =
+                out -> {
+                    out.write(ROW);
+                    throw new IOException("the server has gone");
+                };
+        byte[] read = "[{\"KV\":{\"Verb\":\"get-tree\",\"Key\":\"a\"}}]".getBytes(US_ASCII);
+        try (Wire ofJetty = api.wire();
+                Wire ofJavalin = api.wire()) {
+            ofJetty.get("/v1/kv/?recurse");
+            assertThatThrownBy(ofJetty::response).isInstanceOf(IOException.class);
+            ofJavalin.request("PUT", "/v1/txn", read);
+            assertThatThrownBy(ofJavalin::response).isInstanceOf(IOException.class);
+        }
+    }
+
+    @Test
+    void whatFailsBeforeItsFirstByteIsAnAnswerOfItsOwn() throws IOException {
+        api.servers.content =
+                out -> {
+                    throw ClientQuota.exhausted();
+                };
+        Wire.Response answer = api.send("GET", "/v1/kv/?recurse");
+        assertThat(answer.status()).isEqualTo(ApiException.Kind.OVERLOADED.httpStatus());
+        assertThat(answer.header("Retry-After")).isEqualTo("1");
+    }
+
+    @Test
+    void aClientThatStopsReadingEndsIt() throws Exception {
+        var ended = new CountDownLatch(1);
+        api.servers.content =
+                out -> {
+                    try {
+                        while (true) {
+                            out.write(ROW);
+                        }
+                    } finally {
+                        ended.countDown();
+                    }
+                };
+        try (Wire wire = api.wire()) {
+            wire.get("/v1/kv/?recurse");
+            assertThat(wire.head().status()).isEqualTo(200);
+        }
+        ended.await();
+    }
+}

@@ -1,0 +1,273 @@
+package registry.agent.rpc;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Future;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+import registry.agent.config.AgentConfig;
+import registry.agent.config.ConfigException;
+import registry.agent.config.ConfigLoader;
+import registry.agent.config.ConfigSources;
+import registry.api.ApiException;
+import registry.api.Member;
+import registry.api.json.Json;
+import registry.rpc.ApiResponse;
+import registry.rpc.Datacenters;
+import registry.rpc.RequestId;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+import registry.rpc.WriteContext;
+import registry.rpc.encryption.Keyring;
+import registry.rpc.transport.Transport;
+import registry.server.leader.MembershipView;
+import registry.server.rpc.LeaderForwarder;
+
+/** Servers of several datacenters, over real connections. */
+@Execution(ExecutionMode.CONCURRENT)
+class WanDirectoryTest {
+    private static final ServerRequest READ = ServerRequest.now("GET /v1/kv/", "a", Map.of());
+
+    private final List<AutoCloseable> opened = new ArrayList<>();
+
+    private <T extends AutoCloseable> T own(T part) {
+        opened.add(part);
+        return part;
+    }
+
+    @AfterEach
+    void close() throws Exception {
+        for (AutoCloseable part : opened.reversed()) {
+            part.close();
+        }
+    }
+
+    /** A server that answers with the name of its datacenter, and leads. */
+    private final class Site implements ServerClient, AutoCloseable {
+        final String datacenter;
+        final List<RequestId> writes = new CopyOnWriteArrayList<>();
+        final HeldReads held = new HeldReads();
+        private final Transport transport = new Transport(() -> datacenter(), null);
+        private final LeaderForwarder rpc;
+        private final InetSocketAddress at;
+
+        /**
+         * @param port 0 for any
+         * @param early a version that knows nothing of other datacenters
+         */
+        Site(String datacenter, int port, Datacenters others, boolean early) throws IOException {
+            this.datacenter = datacenter;
+            at = transport.listen(new InetSocketAddress("127.0.0.1", port));
+            rpc = new LeaderForwarder(this, transport, datacenter + "-s1", leader(), others);
+            transport.serve(rpc.service());
+            if (!early) {
+                transport.serve(rpc.farService(datacenter, this::self));
+            }
+            own(this);
+        }
+
+        private String datacenter() {
+            return datacenter;
+        }
+
+        private Member self() {
+            var tags = new TreeMap<>(Map.of("dc", datacenter, "role", "consul"));
+            return new Member("s1", "10.0.0.1", 8301, tags, 1, 1, 5, 2, 2, 5, 4);
+        }
+
+        @Override
+        public ApiResponse read(ServerRequest request) throws InterruptedException {
+            if (request.isWrite()) {
+                writes.add(WriteContext.id());
+                return ApiResponse.json("true".getBytes(UTF_8));
+            }
+            return request.minIndex() > 0
+                    ? held.hold()
+                    : ApiResponse.json(datacenter.getBytes(UTF_8)).withIndex(5);
+        }
+
+        @Override
+        public String leader() {
+            return "127.0.0.1:" + at.getPort();
+        }
+
+        @Override
+        public List<String> peers() {
+            return List.of(leader());
+        }
+
+        @Override
+        public void close() {
+            rpc.close();
+            transport.close();
+        }
+    }
+
+    private WanDirectory listed(Site... sites) throws ConfigException {
+        StringBuilder servers = new StringBuilder();
+        for (Site site : sites) {
+            servers.append(servers.isEmpty() ? "" : ",")
+                    .append('"')
+                    .append(site.leader())
+                    .append('"');
+        }
+        String settings = "\"retry_interval_wan\": \"1s\", \"retry_join_wan\": [%s]";
+        var listed =
+                own(new WanDirectory(config(settings.formatted(servers)), null, Keyring.off()));
+        listed.start();
+        return listed;
+    }
+
+    private static AgentConfig config(String settings) throws ConfigException {
+        var flags = Json.mapper().createObjectNode().put("server", true);
+        var sources = new ConfigSources(true, List.of(), "", List.of("{" + settings + "}"), flags);
+        return ConfigLoader.load(sources).config();
+    }
+
+    /** A client agent whose only server is {@code site}. */
+    private RpcClient clientOf(Site site) {
+        Transport transport = own(new Transport(() -> site.datacenter(), null));
+        var none = new TreeMap<String, String>();
+        MembershipView members =
+                new MembershipView() {
+                    @Override
+                    public List<Peer> all() {
+                        int port = site.at.getPort();
+                        return List.of(
+                                new Peer(
+                                        "",
+                                        "s1",
+                                        "127.0.0.1",
+                                        true,
+                                        port,
+                                        State.ALIVE,
+                                        none,
+                                        none));
+                    }
+
+                    @Override
+                    public void onChange(Runnable listener) {}
+
+                    @Override
+                    public void publish(SortedMap<String, String> facts) {}
+                };
+        RpcClient client = own(new RpcClient(members, transport, "c1"));
+        await().until(() -> !client.leader().isEmpty());
+        return client;
+    }
+
+    private static String read(ServerClient servers) throws InterruptedException {
+        return new String(servers.read(READ).body(), UTF_8);
+    }
+
+    @Test
+    void aClientAgentReadsAndWritesThroughItsServer() throws Exception {
+        var there = new Site("dc2", 0, Datacenters.NONE, false);
+        WanDirectory datacenters = listed(there);
+        var here = new Site("dc1", 0, datacenters, false);
+        RpcClient client = clientOf(here);
+        await().untilAsserted(() -> assertThat(client.datacenters()).containsExactly("dc2"));
+
+        assertThat(read(client.in("dc2"))).isEqualTo("dc2");
+        assertThat(read(client)).isEqualTo("dc1");
+        assertThat(client.in("dc2").write("PUT /v1/catalog/deregister", "").found()).isTrue();
+        assertThat(here.writes).isEmpty();
+        // Under the client's own number, so that it is applied once whichever server sends it on.
+        assertThat(there.writes).singleElement().extracting(RequestId::number).isEqualTo(1L);
+        assertThatThrownBy(() -> read(client.in("dc3"))).hasMessage("No path to datacenter");
+
+        Member server = datacenters.members().getFirst();
+        assertThat(server.addr()).isEqualTo("127.0.0.1");
+        assertThat(server.status()).isEqualTo(Member.ALIVE);
+    }
+
+    @Test
+    void aBlockedReadIsDroppedOnTheOtherSide() throws Exception {
+        var there = new Site("dc2", 0, Datacenters.NONE, false);
+        var here = new Site("dc1", 0, listed(there), false);
+        RpcClient client = clientOf(here);
+        await().until(() -> client.datacenters().contains("dc2"));
+        ServerRequest blocked = READ.waiting(5, Duration.ofMinutes(1));
+        Future<ApiResponse> pending = HeldReads.begin(client.in("dc2"), blocked);
+        await().until(() -> there.held.size() == 1);
+        pending.cancel(true);
+        await().until(() -> there.held.dropped() == 1);
+    }
+
+    /** It would take the request for one of its own datacenter. */
+    @Test
+    void serversOfEarlierVersionsAreNotAsked() throws Exception {
+        var there = new Site("dc2", 0, Datacenters.NONE, true);
+        var newer = new Site("dc3", 0, Datacenters.NONE, false);
+        WanDirectory datacenters = listed(there, newer);
+        await().until(() -> datacenters.names().equals(List.of("dc3")));
+        assertThatThrownBy(() -> datacenters.in("dc2"))
+                .hasMessageStartingWith("No path to datacenter");
+    }
+
+    @Test
+    void whileADatacenterIsAwayCallsFailAtOnceAfterTheFirst() throws Exception {
+        var there = new Site("dc2", 0, Datacenters.NONE, false);
+        WanDirectory datacenters = listed(there);
+        await().until(() -> !datacenters.members().isEmpty());
+        ServerClient servers = datacenters.in("dc2");
+        assertThat(read(servers)).isEqualTo("dc2");
+        there.close();
+
+        assertThatThrownBy(() -> read(servers))
+                .hasMessageStartingWith("Remote DC has no server currently reachable: dc2");
+        assertThatThrownBy(() -> servers.write("PUT /v1/catalog/deregister", ""))
+                .isInstanceOfSatisfying(
+                        ApiException.class,
+                        e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.UNREACHABLE));
+        assertThat(datacenters.names()).containsExactly("dc2");
+        assertThat(datacenters.members().getFirst().status()).isEqualTo(Member.FAILED);
+
+        new Site("dc2", there.at.getPort(), Datacenters.NONE, false);
+        await().ignoreExceptions().until(() -> read(servers).equals("dc2"));
+    }
+
+    /** It may have what the others have not. */
+    @Test
+    void aDatacenterThatHasNotAnsweredSinceTheStartIsMissing() throws Exception {
+        var away = new Site("dc2", 0, Datacenters.NONE, false);
+        away.close();
+        WanDirectory datacenters = listed(away);
+        RpcClient client = clientOf(new Site("dc1", 0, datacenters, false));
+        ServerRequest web = ServerRequest.now("GET /v1/health/service/", "web", Map.of());
+        assertThatThrownBy(() -> new FailoverServerClient(client).in("any").read(web))
+                .hasMessageContaining("have not answered yet");
+
+        new Site("dc2", away.at.getPort(), Datacenters.NONE, false);
+        await().until(() -> datacenters.missing() == null);
+        assertThat(new FailoverServerClient(client).in("any").read(web).found()).isTrue();
+    }
+
+    /** An address may be given to another machine, or a wrong name corrected. */
+    @Test
+    void aServerMayReturnAsOneOfAnotherDatacenter() throws Exception {
+        var there = new Site("dc1", 0, Datacenters.NONE, false);
+        WanDirectory datacenters = listed(there);
+        for (String name : List.of("dc2", "dc3")) {
+            there.close();
+            there = new Site(name, there.at.getPort(), Datacenters.NONE, false);
+            await().until(() -> datacenters.names().equals(List.of(name)));
+            assertThat(read(datacenters.in(name))).isEqualTo(name);
+        }
+        assertThatThrownBy(() -> datacenters.in("dc2")).hasMessage("No path to datacenter");
+    }
+}

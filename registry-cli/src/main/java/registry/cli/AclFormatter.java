@@ -1,0 +1,120 @@
+package registry.cli;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.HexFormat;
+import java.util.List;
+
+/** Tokens, policies and roles as Consul's commands print them. */
+final class AclFormatter {
+    private static final String INDENT = "   ";
+    private static final List<String> GRANTS =
+            List.of(
+                    "Policies",
+                    "Roles",
+                    "Service Identities",
+                    "Node Identities",
+                    "Templated Policies");
+
+    private AclFormatter() {}
+
+    /** {@code LABEL: value}, with the values of all lines below each other. */
+    private static String line(int width, String label, String value) {
+        return (label + ":").concat(" ".repeat(width - label.length() - 1)) + value;
+    }
+
+    static String token(JsonNode token, boolean meta) {
+        var lines = new ArrayList<String>();
+        lines.add(line(18, "AccessorID", token.path("AccessorID").asText()));
+        if (token.has("SecretID")) {
+            lines.add(line(18, "SecretID", token.path("SecretID").asText()));
+        }
+        lines.add(line(18, "Description", token.path("Description").asText()));
+        lines.add(line(18, "Local", token.path("Local").asText()));
+        lines.add(line(18, "Create Time", time(token.path("CreateTime").asText())));
+        if (token.has("ExpirationTime")) {
+            lines.add(line(18, "Expiration Time", time(token.path("ExpirationTime").asText())));
+        }
+        addMeta(lines, 18, token, meta);
+        addGrants(lines, token);
+        return String.join("\n", lines);
+    }
+
+    /** As Go prints a time. */
+    private static String time(String text) {
+        return text.replaceFirst("T([0-9:]+).*", " $1 +0000 UTC");
+    }
+
+    private static void addMeta(List<String> lines, int width, JsonNode object, boolean meta) {
+        if (meta) {
+            byte[] hash = Base64.getDecoder().decode(object.path("Hash").asText());
+            lines.add(line(width, "Hash", HexFormat.of().formatHex(hash)));
+            lines.add(line(width, "Create Index", object.path("CreateIndex").asText()));
+            lines.add(line(width, "Modify Index", object.path("ModifyIndex").asText()));
+        }
+    }
+
+    private static void addGrants(List<String> lines, JsonNode object) {
+        for (String label : GRANTS) {
+            JsonNode grants = object.path(label.replace(" ", ""));
+            if (!grants.isEmpty()) {
+                lines.add(label + ":");
+                grants.forEach(each -> lines.add(INDENT + grant(each)));
+            }
+        }
+    }
+
+    private static String grant(JsonNode grant) {
+        if (grant.has("ServiceName")) {
+            String datacenters = texts(grant.path("Datacenters"), "all");
+            return grant.path("ServiceName").asText() + " (Datacenters: " + datacenters + ")";
+        }
+        if (grant.has("NodeName")) {
+            String datacenter = grant.path("Datacenter").asText();
+            return grant.path("NodeName").asText() + " (Datacenter: " + datacenter + ")";
+        }
+        if (grant.has("TemplateName")) {
+            String name = grant.at("/TemplateVariables/Name").asText();
+            return (grant.path("TemplateName").asText() + " " + name).stripTrailing();
+        }
+        return grant.path("ID").asText() + " - " + grant.path("Name").asText();
+    }
+
+    private static String texts(JsonNode list, String none) {
+        var texts = new ArrayList<String>();
+        list.forEach(each -> texts.add(each.asText()));
+        return texts.isEmpty() ? none : String.join(", ", texts);
+    }
+
+    /** A policy with its rules, or a role. */
+    static String object(JsonNode object, boolean meta) {
+        List<String> lines = lines(object, meta);
+        lines.add(1, line(14, "Name", object.path("Name").asText()));
+        if (object.has("Rules")) {
+            lines.add("Rules:");
+            lines.add(object.path("Rules").asText());
+        }
+        return String.join("\n", lines);
+    }
+
+    /** A policy or role in a list: its name, and the rest below it. */
+    static String listed(JsonNode object, boolean meta) {
+        return object.path("Name").asText()
+                + ":\n"
+                + INDENT
+                + String.join("\n" + INDENT, lines(object, meta));
+    }
+
+    private static List<String> lines(JsonNode object, boolean meta) {
+        var lines = new ArrayList<String>();
+        lines.add(line(14, "ID", object.path("ID").asText()));
+        lines.add(line(14, "Description", object.path("Description").asText()));
+        if (object.has("Datacenters") || object.has("Rules")) {
+            lines.add(line(14, "Datacenters", texts(object.path("Datacenters"), "")));
+        }
+        addMeta(lines, 14, object, meta);
+        addGrants(lines, object);
+        return lines;
+    }
+}

@@ -1,0 +1,144 @@
+package registry.cli;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.nio.charset.StandardCharsets;
+import java.util.HexFormat;
+import registry.api.json.Json;
+
+/**
+ * Reads answers of agents. Jackson's parser needs {@link java.math.BigDecimal}, which computes the
+ * 65,536th power of five when it is loaded: 50 ms of the 160 that a command takes. So only what is
+ * rare is left to Jackson: fractions, numbers beyond 64 bits, and errors.
+ */
+final class FastJsonParser {
+    private static final JsonNodeFactory NODES = JsonNodeFactory.instance;
+
+    private final String text;
+    private int at;
+    private int depth;
+
+    private FastJsonParser(String text) {
+        this.text = text;
+    }
+
+    /** What {@link Json#tree} gives, errors included. */
+    static JsonNode read(byte[] json) {
+        var plain = new FastJsonParser(new String(json, StandardCharsets.UTF_8));
+        try {
+            JsonNode value = plain.value();
+            plain.skipBlanks();
+            if (plain.at == plain.text.length()) {
+                return value;
+            }
+        } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
+            // Jackson reads it, or says what is wrong.
+        }
+        return Json.tree(json);
+    }
+
+    private JsonNode value() {
+        skipBlanks();
+        switch (text.charAt(at)) {
+            case '{' -> {
+                ObjectNode object = NODES.objectNode();
+                list(
+                        '}',
+                        () -> {
+                            String name = string();
+                            expect(':');
+                            object.set(name, value());
+                        });
+                return object;
+            }
+            case '[' -> {
+                ArrayNode array = NODES.arrayNode();
+                list(']', () -> array.add(value()));
+                return array;
+            }
+            case '"' -> {
+                return NODES.textNode(string());
+            }
+            default -> {
+                int from = at;
+                while (at < text.length() && " \t\r\n,]}".indexOf(text.charAt(at)) < 0) {
+                    at++;
+                }
+                return word(text.substring(from, at));
+            }
+        }
+    }
+
+    private static JsonNode word(String word) {
+        return switch (word) {
+            case "true", "false" -> NODES.booleanNode(word.equals("true"));
+            case "null" -> NODES.nullNode();
+            default -> {
+                long value = Long.parseLong(word);
+                if (!Long.toString(value).equals(word)) {
+                    throw new IllegalArgumentException();
+                }
+                yield value == (int) value
+                        ? NODES.numberNode((int) value)
+                        : NODES.numberNode(value);
+            }
+        };
+    }
+
+    private void list(char end, Runnable element) {
+        if (++depth > Json.MAX_DEPTH) {
+            throw new IllegalArgumentException();
+        }
+        at++;
+        if (!skip(end)) {
+            do {
+                element.run();
+            } while (skip(','));
+            expect(end);
+        }
+        depth--;
+    }
+
+    private String string() {
+        expect('"');
+        var value = new StringBuilder();
+        for (char c = text.charAt(at++); c != '"'; c = text.charAt(at++)) {
+            if (c < ' ') {
+                throw new IllegalArgumentException();
+            }
+            value.append(c == '\\' ? escaped() : c);
+        }
+        return value.toString();
+    }
+
+    private char escaped() {
+        char c = text.charAt(at++);
+        if (c == 'u') {
+            at += 4;
+            return (char) HexFormat.fromHexDigits(text, at - 4, at);
+        }
+        return "\"\\/\b\f\n\r\t".charAt("\"\\/bfnrt".indexOf(c));
+    }
+
+    private void expect(char c) {
+        if (!skip(c)) {
+            throw new IllegalArgumentException();
+        }
+    }
+
+    /** Passes blanks, and the character behind them if it is this one. */
+    private boolean skip(char c) {
+        skipBlanks();
+        boolean found = text.charAt(at) == c;
+        at += found ? 1 : 0;
+        return found;
+    }
+
+    private void skipBlanks() {
+        while (at < text.length() && " \t\r\n".indexOf(text.charAt(at)) >= 0) {
+            at++;
+        }
+    }
+}

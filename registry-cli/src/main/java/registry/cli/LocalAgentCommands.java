@@ -1,0 +1,99 @@
+package registry.cli;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.util.Map;
+import registry.api.HealthCheck;
+import registry.common.cli.Flags;
+import registry.common.client.UrlQuery;
+
+/** Commands on the agent that is asked. */
+final class LocalAgentCommands {
+    private LocalAgentCommands() {}
+
+    static void info(Flags flags, Terminal terminal, AgentConnection agent) {
+        agent.show(
+                "Error querying agent",
+                "/v1/agent/self#/Stats",
+                stats -> {
+                    stats.propertyStream()
+                            .sorted(Map.Entry.comparingByKey())
+                            .forEach(section -> {
+                                terminal.say(section.getKey() + ":");
+                                section.getValue()
+                                        .propertyStream()
+                                        .map(one -> one.getKey() + " = " + one.getValue().asText())
+                                        .sorted()
+                                        .forEach(line -> terminal.say("\t" + line));
+                            });
+                });
+    }
+
+    static void reload(Flags flags, Terminal terminal, AgentConnection agent) {
+        agent.call("Error reloading", "PUT", "/v1/agent/reload", new UrlQuery());
+        terminal.say("Configuration reload triggered");
+    }
+
+    static void monitor(Flags flags, Terminal terminal, AgentConnection agent) {
+        var urlQuery =
+                new UrlQuery()
+                        .add("loglevel", flags.get("log-level", "INFO"))
+                        .addIf(flags.isOn("log-json"), "logjson", "");
+        // Shows each line at once.
+        var out = new PrintStream(terminal.out(), true, StandardCharsets.UTF_8);
+        agent.follow("Error starting monitor", "/v1/agent/monitor", urlQuery, out);
+        terminal.complain(
+                "Remote side ended the monitor! This usually means that the remote side has exited or crashed.");
+    }
+
+    static void maintain(Flags flags, Terminal terminal, AgentConnection agent) {
+        boolean enable = flags.isOn("enable");
+        boolean disable = flags.isOn("disable");
+        String service = flags.get("service");
+        if (enable && disable) {
+            throw new CommandException("Only one of -enable or -disable may be provided");
+        }
+        if (!enable && !flags.get("reason").isEmpty()) {
+            throw new CommandException("Reason may only be provided with -enable");
+        }
+        if (!enable && !disable && !service.isEmpty()) {
+            throw new CommandException("Service requires either -enable or -disable");
+        }
+        if (!enable && !disable) {
+            report(terminal, agent);
+            return;
+        }
+        String what = service.isEmpty() ? "node" : "service";
+        agent.call(
+                "Error %s %s maintenance".formatted(enable ? "enabling" : "disabling", what),
+                "PUT",
+                service.isEmpty()
+                        ? "/v1/agent/maintenance"
+                        : UrlQuery.path("/v1/agent/service/maintenance/", service),
+                new UrlQuery()
+                        .add("enable", String.valueOf(enable))
+                        .addGiven("reason", flags.get("reason")));
+        String state = enable ? "enabled" : "disabled";
+        terminal.say(
+                service.isEmpty()
+                        ? "Node maintenance is now " + state
+                        : "Service maintenance is now %s for \"%s\"".formatted(state, service));
+    }
+
+    private static void report(Terminal terminal, AgentConnection agent) {
+        String trouble = "Error querying Consul agent";
+        String node = agent.getJson(trouble, "/v1/agent/self").at("/Config/NodeName").asText("");
+        for (JsonNode check : agent.getJson(trouble, "/v1/agent/checks")) {
+            String id = check.path("CheckID").asText("");
+            String reason = check.path("Notes").asText("");
+            if (id.equals(HealthCheck.NODE_MAINTENANCE)) {
+                terminal.say("Node:\n  Name:   %s\n  Reason: %s\n".formatted(node, reason));
+            } else if (id.startsWith(HealthCheck.SERVICE_MAINTENANCE_PREFIX)) {
+                terminal.say(
+                        "Service:\n  ID:     %s\n  Reason: %s\n"
+                                .formatted(check.path("ServiceID").asText(""), reason));
+            }
+        }
+    }
+}

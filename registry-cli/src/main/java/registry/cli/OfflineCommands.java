@@ -1,0 +1,110 @@
+package registry.cli;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.List;
+import java.util.Set;
+import registry.agent.Agent;
+import registry.agent.Version;
+import registry.agent.config.AgentFlags;
+import registry.agent.config.ConfigException;
+import registry.agent.config.ConfigLoader;
+import registry.agent.config.ConfigSources;
+import registry.agent.config.LoadedConfig;
+import registry.common.cli.Flags;
+
+/** {@code registry agent}, and what needs no agent to answer. */
+final class OfflineCommands {
+    private static final String FIRST_WORDS = "Consul v";
+
+    private OfflineCommands() {}
+
+    /** Runs an agent whose flags are a source of its configuration. */
+    static void run(Flags flags, Terminal terminal, AgentConnection agent) {
+        if (!flags.arguments().isEmpty()) {
+            throw new CommandException(
+                    "==> Unexpected extra arguments: [%s]"
+                            .formatted(String.join(" ", flags.arguments())));
+        }
+        try {
+            int code = Agent.run(sources(flags));
+            if (code != 0) {
+                throw new CommandException("", code);
+            }
+        } catch (ConfigException e) {
+            throw new CommandException("==> " + e.getMessage());
+        }
+    }
+
+    static ConfigSources sources(Flags flags) {
+        return new ConfigSources(
+                flags.isOn("dev"),
+                flags.inOrder(Set.of("config-file", "config-dir")),
+                flags.get("config-format"),
+                flags.all("hcl"),
+                AgentFlags.settings(flags.given()));
+    }
+
+    /** Would an agent start with these files? */
+    static void validate(Flags flags, Terminal terminal, AgentConnection agent) {
+        if (flags.arguments().isEmpty()) {
+            throw new CommandException("Must specify at least one config file or directory");
+        }
+        if (flags.isOn("from-consul")) {
+            report(flags, terminal);
+            return;
+        }
+        var sources = ConfigSources.files(flags.arguments(), flags.get("config-format"));
+        LoadedConfig loaded;
+        try {
+            loaded = ConfigLoader.load(sources);
+        } catch (ConfigException e) {
+            throw new CommandException("Config validation failed: " + e.getMessage());
+        }
+        if (!flags.isOn("quiet")) {
+            loaded.warnings().forEach(terminal::complain);
+            terminal.say("Configuration is valid!");
+        }
+    }
+
+    private static void report(Flags flags, Terminal terminal) {
+        ConfigLoader.Report report =
+                ConfigLoader.report(flags.arguments(), flags.get("config-format"));
+        say(terminal, "Refused, the agent does not start with it:", report.refused());
+        say(terminal, "Without effect, and other warnings:", report.warnings());
+        say(terminal, "Honoured:", report.honoured());
+        if (!report.refused().isEmpty()) {
+            throw new CommandException("");
+        }
+    }
+
+    private static void say(Terminal terminal, String title, List<String> lines) {
+        if (!lines.isEmpty()) {
+            terminal.say(title);
+            lines.forEach(line -> terminal.say("  " + line));
+        }
+    }
+
+    /**
+     * Tells which Consul we are compatible with, in Consul's own form; scripts parse it. The
+     * launcher answers this by itself where it can.
+     */
+    static void version(Flags flags, Terminal terminal, AgentConnection agent) {
+        switch (flags.get("format", "pretty")) {
+            case "pretty" -> {
+                terminal.out().print(Version.TEXT);
+                terminal.out().flush();
+            }
+            case "json" -> {
+                String version =
+                        Version.TEXT.substring(FIRST_WORDS.length(), Version.TEXT.indexOf('\n'));
+                ObjectNode json = JsonNodeFactory.instance.objectNode().put("Version", version);
+                json.put("Revision", "").put("Prerelease", "");
+                json.putObject("RPC").put("Default", 2).put("Min", 2).put("Max", 3);
+                terminal.sayJson(json);
+            }
+            default ->
+                    throw new CommandException("Invalid format, valid formats are: [pretty json]");
+        }
+    }
+}

@@ -1,0 +1,102 @@
+package registry.cli;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import registry.api.HealthCheck;
+import registry.api.json.Json;
+
+/**
+ * Builds the output of {@code registry why}: the problems of one service as {@code registry status}
+ * shows them, related recent changes, and the status of the service in each HAProxy.
+ *
+ * @param service the name of the service
+ * @param summary the response of {@code /v1/health/summary?service=NAME}
+ * @param serviceChanges the health history of the service, newest first
+ * @param allChanges the health history of all nodes, newest first
+ * @param reports the current status reports of registry-haproxy
+ */
+record ServiceDiagnosis(
+        String service,
+        JsonNode summary,
+        JsonNode serviceChanges,
+        JsonNode allChanges,
+        List<JsonNode> reports,
+        HealthFormatter formatter) {
+    private static final int MAX_EARLIER_CHANGES = 3;
+    private static final Duration EARLIER_CHANGES_WINDOW = Duration.ofMinutes(10);
+
+    List<String> lines() {
+        var lines = new ArrayList<String>();
+        JsonNode serviceProblem = Json.mapper().missingNode();
+        for (JsonNode problem : summary.path("Problems")) {
+            boolean isServiceProblem =
+                    problem.path("Kind").asText().equals("service")
+                            && problem.path("Name").asText().equalsIgnoreCase(service);
+            serviceProblem = isServiceProblem ? problem : serviceProblem;
+            if (isServiceProblem || isRelevantHaproxyProblem(problem)) {
+                lines.addAll(formatter.problem(problem));
+            }
+        }
+        JsonNode causes = serviceProblem.path("Causes");
+        if (serviceProblem.isMissingNode()) {
+            lines.addFirst(service + ": " + noInstancesMessage());
+        }
+        if (!causes.isEmpty()) {
+            lines.addAll(earlierChanges(causes.get(0)));
+        } else if (!serviceProblem.isMissingNode() && !serviceChanges.isEmpty()) {
+            lines.add("  last change: " + formatter.change(serviceChanges.get(0)));
+        }
+        for (JsonNode report : reports) {
+            report.path("services")
+                    .valueStream()
+                    .filter(backend -> backend.path("service").asText().equalsIgnoreCase(service))
+                    .limit(1)
+                    .forEach(backend -> lines.add("  " + HealthFormatter.haproxy(report, backend)));
+        }
+        return lines.stream().map(line -> Terminal.printable(line, "")).toList();
+    }
+
+    private String noInstancesMessage() {
+        if (!summary.path("Complete").asBoolean()) {
+            return "no instances found; your token may lack permission to read them";
+        }
+        return serviceChanges.isEmpty()
+                ? "no instances are registered, and the health history has no record of this service"
+                : "no instances are registered; last change: "
+                        + formatter.change(serviceChanges.get(0));
+    }
+
+    /** Returns whether a problem affects an HAProxy as a whole or mentions this service. */
+    private boolean isRelevantHaproxyProblem(JsonNode problem) {
+        String message = problem.path("Message").asText();
+        return problem.path("Kind").asText().equals("haproxy")
+                && (message.contains(service) || !message.matches(".* (instance of|catalog:) .*"));
+    }
+
+    /**
+     * Returns the other changes on the node of a cause shortly before it started, except
+     * recoveries.
+     */
+    private List<String> earlierChanges(JsonNode cause) {
+        String since = cause.path("Since").asText("");
+        if (since.isEmpty()) {
+            return List.of();
+        }
+        String from = Instant.parse(since).minus(EARLIER_CHANGES_WINDOW).toString();
+        String node = cause.path("Node").asText();
+        return allChanges
+                .valueStream()
+                .filter(change -> change.path("Node").asText().equals(node))
+                .filter(change -> change.path("Time").asText().compareTo(since) <= 0)
+                .filter(change -> change.path("Time").asText().compareTo(from) > 0)
+                .filter(change -> !change.path("To").asText().equals(HealthCheck.PASSING))
+                .filter(change ->
+                        !change.path("CheckID").asText().equals(cause.path("CheckID").asText()))
+                .limit(MAX_EARLIER_CHANGES)
+                .map(change -> "  earlier change: " + formatter.change(change))
+                .toList();
+    }
+}

@@ -1,0 +1,39 @@
+package registry.common.cli;
+
+import java.util.Collection;
+import java.util.Comparator;
+
+public final class SpellingSuggestions {
+    private SpellingSuggestions() {}
+
+    /**
+     * The known word that needs fewest letters added, left out or replaced; empty if none is near.
+     */
+    public static String of(String word, Collection<String> known) {
+        int most = word.length() < 3 ? 0 : word.length() < 6 ? 1 : 2;
+        return known.stream()
+                .filter(each -> distance(word, each) <= most)
+                .min(
+                        Comparator.comparingInt((String each) -> distance(word, each))
+                                .thenComparing(Comparator.naturalOrder()))
+                .orElse("");
+    }
+
+    private static int distance(String one, String other) {
+        int[][] steps = new int[one.length() + 1][other.length() + 1];
+        for (int i = 0; i <= one.length(); i++) {
+            for (int j = 0; j <= other.length(); j++) {
+                if (i == 0 || j == 0) {
+                    steps[i][j] = i + j;
+                    continue;
+                }
+                int replaced = one.charAt(i - 1) == other.charAt(j - 1) ? 0 : 1;
+                steps[i][j] =
+                        Math.min(
+                                Math.min(steps[i - 1][j], steps[i][j - 1]) + 1,
+                                steps[i - 1][j - 1] + replaced);
+            }
+        }
+        return steps[one.length()][other.length()];
+    }
+}

@@ -1,0 +1,68 @@
+package registry.common.client;
+
+import java.net.ProtocolException;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The head of a request of HTTP/1.1. It refuses whatever would begin another line or another
+ * request, with the texts of Go's client. Source: RFC 9112
+ */
+public final class Http1RequestEncoder {
+    private static final Pattern TOKEN = Pattern.compile("[!#$%&'*+.^_`|~0-9A-Za-z-]+");
+    private static final Pattern TARGET = Pattern.compile("[^\\x00-\\x20\\x7f]+");
+    private static final Pattern VALUE = Pattern.compile("[^\\x00-\\x08\\x0a-\\x1f\\x7f]*");
+
+    private final StringBuilder text = new StringBuilder(256);
+
+    /**
+     * @param target as the request line names it, escaped already
+     */
+    public Http1RequestEncoder(String method, String target) throws ProtocolException {
+        require(TOKEN, method, "invalid method \"" + printable(method) + '"');
+        require(TARGET, target, "can't write control character or blank in Request.URL");
+        text.append(method).append(' ').append(target).append(" HTTP/1.1\r\n");
+    }
+
+    /**
+     * Adds a line; none for null.
+     *
+     * @param value without the blanks and line breaks around it, which files leave there
+     */
+    public Http1RequestEncoder add(String name, @Nullable String value) throws ProtocolException {
+        if (value != null) {
+            require(TOKEN, name, "invalid header field name \"" + printable(name) + '"');
+            String line = value.strip();
+            require(VALUE, line, "invalid header field value for \"" + name + '"');
+            text.append(name).append(": ").append(line).append("\r\n");
+        }
+        return this;
+    }
+
+    public Http1RequestEncoder addAll(Map<String, List<String>> header) throws ProtocolException {
+        for (Map.Entry<String, List<String>> field : header.entrySet()) {
+            for (String value : field.getValue()) {
+                add(field.getKey(), value);
+            }
+        }
+        return this;
+    }
+
+    public byte[] toBytes() {
+        return (text + "\r\n").getBytes(StandardCharsets.UTF_8);
+    }
+
+    private static void require(Pattern allowed, String text, String fault)
+            throws ProtocolException {
+        if (!allowed.matcher(text).matches()) {
+            throw new ProtocolException("net/http: " + fault);
+        }
+    }
+
+    private static String printable(String text) {
+        return text.replaceAll("\\p{Cntrl}", "?");
+    }
+}

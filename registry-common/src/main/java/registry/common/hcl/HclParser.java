@@ -1,0 +1,355 @@
+package registry.common.hcl;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.math.BigInteger;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * HCL, version 1, as the tree that JSON of the same meaning gives. A block is an object under its
+ * name, a label one more level: {@code key "a" { policy = "read" }} is {@code
+ * {"key":{"a":{"policy":"read"}}}}. Objects under one name become a list of them; of other values
+ * the last counts. {@code ${…}} stays as it is written. Source: github.com/hashicorp/hcl, version 1
+ */
+public final class HclParser {
+    /** Deeper than any configuration, and no danger for the stack. */
+    private static final int MAX_DEPTH = 64;
+
+    /** The time that a conversion takes grows with the square of the length. */
+    private static final int MAX_DIGITS = 400;
+
+    private static final int END = -1;
+    private static final JsonNodeFactory NODES = JsonNodeFactory.instance;
+    private static final Pattern BLANKS =
+            Pattern.compile("(?:[ \\t\\r\\n]++|(?:#|//)[^\\n]*+|/\\*(?s:.*?)\\*/)*+");
+
+    /** A name, or a number in any form. */
+    private static final Pattern WORD =
+            Pattern.compile("[\\p{L}_][\\p{L}\\p{Nd}_.-]*+|[0-9-][\\p{L}\\p{Nd}_.+-]*+");
+
+    private static final Pattern HEREDOC =
+            Pattern.compile("<<(-?)([\\p{L}\\p{Nd}_]+)[ \\t\\r]*\\n");
+
+    private final String source;
+    private final Matcher matcher;
+    private int at;
+    private int depth;
+
+    private HclParser(String text) {
+        source = text.startsWith("\ufeff") ? text.substring(1) : text;
+        matcher = BLANKS.matcher(source);
+    }
+
+    /** What is wrong with a text, and where; line and column count from 1. */
+    public static final class SyntaxException extends Exception {
+        private static final long serialVersionUID = 1L;
+
+        private final int line;
+        private final int column;
+
+        private SyntaxException(String before, String message) {
+            super(message, null, false, false);
+            line = 1 + (int) before.chars().filter(c -> c == '\n').count();
+            column = before.length() - before.lastIndexOf('\n');
+        }
+
+        public int line() {
+            return line;
+        }
+
+        public int column() {
+            return column;
+        }
+    }
+
+    /**
+     * Reads a whole text.
+     *
+     * @throws SyntaxException for the first thing that is wrong
+     */
+    public static ObjectNode parse(String text) throws SyntaxException {
+        var parser = new HclParser(text);
+        ObjectNode root = NODES.objectNode();
+        while (parser.next() != END) {
+            parser.item(root);
+        }
+        return root;
+    }
+
+    /** {@code name = value}, {@code name { … }}, or {@code name "label" { … }}. */
+    private void item(ObjectNode into) throws SyntaxException {
+        List<String> names = new ArrayList<>();
+        while (Character.isLetter(next()) || next() == '_' || next() == '"') {
+            names.add(next() == '"' ? string() : take(WORD));
+            if (names.size() > MAX_DEPTH) {
+                throw fault(at, "nested too deeply");
+            }
+        }
+        if (names.isEmpty()) {
+            throw unexpected("a name");
+        }
+        if (next() == '=' && names.size() > 1) {
+            throw fault(at, "found '=' behind several names, expected '{'");
+        }
+        JsonNode value;
+        if (next() == '=') {
+            at++;
+            value = value();
+        } else if (next() == '{') {
+            value = object();
+            for (int i = names.size() - 1; i > 0; i--) {
+                value = NODES.objectNode().set(names.get(i), value);
+            }
+        } else {
+            throw unexpected("'=' or '{' behind \"" + names.getLast() + "\"");
+        }
+        put(into, names.getFirst(), value);
+        skip(',');
+    }
+
+    private static void put(ObjectNode into, String name, JsonNode value) {
+        JsonNode before = into.get(name);
+        if (value.isObject() && before instanceof ObjectNode) {
+            into.set(name, NODES.arrayNode().add(before).add(value));
+        } else if (value.isObject()
+                && before instanceof ArrayNode list
+                && list.path(0).isObject()) {
+            list.add(value);
+        } else {
+            into.set(name, value);
+        }
+    }
+
+    private JsonNode value() throws SyntaxException {
+        int first = next();
+        int from = at;
+        return switch (first) {
+            case '"' -> NODES.textNode(string());
+            case '<' -> NODES.textNode(heredoc());
+            case '{' -> object();
+            case '[' -> list();
+            default -> {
+                if (first == '-' || first >= '0' && first <= '9') {
+                    yield number(from, take(WORD));
+                }
+                String word = take(WORD);
+                if (word.equals("true") || word.equals("false")) {
+                    yield NODES.booleanNode(word.equals("true"));
+                }
+                throw word.isEmpty()
+                        ? unexpected("a value")
+                        : fault(
+                                from,
+                                "found "
+                                        + shortened(word)
+                                        + ", expected a value; texts stand in quotes");
+            }
+        };
+    }
+
+    private JsonNode number(int from, String word) throws SyntaxException {
+        boolean negative = word.startsWith("-");
+        String digits = negative ? word.substring(1) : word;
+        try {
+            if (digits.length() <= MAX_DIGITS && digits.matches("0[xX].+")) {
+                return whole(new BigInteger(digits.substring(2), 16), negative);
+            }
+            if (digits.length() <= MAX_DIGITS && digits.matches("[0-9]+")) {
+                boolean octal = digits.length() > 1 && digits.startsWith("0");
+                return whole(new BigInteger(digits, octal ? 8 : 10), negative);
+            }
+            if (digits.length() <= MAX_DIGITS
+                    && digits.matches("[0-9]+(\\.[0-9]+)?([eE][+-]?[0-9]+)?")
+                    && Double.isFinite(Double.parseDouble(word))) {
+                return NODES.numberNode(Double.parseDouble(word));
+            }
+        } catch (NumberFormatException e) {
+            // The same fault as for other words.
+        }
+        throw fault(from, "found " + shortened(word) + ", expected a number");
+    }
+
+    private static JsonNode whole(BigInteger magnitude, boolean negative) {
+        BigInteger value = negative ? magnitude.negate() : magnitude;
+        return value.bitLength() < Long.SIZE
+                ? NODES.numberNode(value.longValueExact())
+                : NODES.numberNode(value);
+    }
+
+    private ObjectNode object() throws SyntaxException {
+        deeper();
+        ObjectNode object = NODES.objectNode();
+        while (!skip('}')) {
+            if (next() == END) {
+                throw unexpected("'}'");
+            }
+            item(object);
+        }
+        depth--;
+        return object;
+    }
+
+    private ArrayNode list() throws SyntaxException {
+        deeper();
+        ArrayNode list = NODES.arrayNode();
+        while (!skip(']')) {
+            list.add(value());
+            if (!skip(',') && next() != ']') {
+                throw unexpected("',' or ']'");
+            }
+        }
+        depth--;
+        return list;
+    }
+
+    /** Passes the bracket that begins an object or a list. */
+    private void deeper() throws SyntaxException {
+        if (++depth > MAX_DEPTH) {
+            throw fault(at, "nested too deeply");
+        }
+        at++;
+    }
+
+    /** The character behind blanks and comments, which are passed; {@link #END} behind the last. */
+    private int next() throws SyntaxException {
+        take(BLANKS);
+        if (source.startsWith("/*", at)) {
+            throw fault(at, "the comment does not end");
+        }
+        return at < source.length() ? source.charAt(at) : END;
+    }
+
+    private boolean skip(char mark) throws SyntaxException {
+        boolean found = next() == mark;
+        at += found ? 1 : 0;
+        return found;
+    }
+
+    /** Passes what has that form; empty when nothing here has it. */
+    private String take(Pattern form) {
+        if (!matcher.usePattern(form).region(at, source.length()).lookingAt()) {
+            return "";
+        }
+        at = matcher.end();
+        return matcher.group();
+    }
+
+    private String string() throws SyntaxException {
+        int from = at++;
+        var content = new StringBuilder();
+        int braces = 0;
+        while (at < source.length()) {
+            char c = source.charAt(at++);
+            if (braces > 0) {
+                braces += c == '{' ? 1 : c == '}' ? -1 : 0;
+            } else if (c == '"') {
+                return content.toString();
+            } else if (c == '\n') {
+                break;
+            } else if (c == '\\') {
+                content.appendCodePoint(escaped());
+                continue;
+            } else if (c == '$' && source.startsWith("{", at)) {
+                content.append(c);
+                c = source.charAt(at++);
+                braces = 1;
+            }
+            content.append(c);
+        }
+        throw fault(from, "the text does not end");
+    }
+
+    private int escaped() throws SyntaxException {
+        int from = at - 1;
+        char c = at < source.length() ? source.charAt(at++) : '\0';
+        int plain = "abfnrtv\"\\".indexOf(c);
+        return switch (c) {
+            case 'x' -> code(from, 2, 16);
+            case 'u' -> code(from, 4, 16);
+            case 'U' -> code(from, 8, 16);
+            case '0', '1', '2', '3', '4', '5', '6', '7' -> {
+                at--;
+                yield code(from, 3, 8);
+            }
+            default -> {
+                if (plain < 0) {
+                    throw fault(from, "unknown escape in a text");
+                }
+                yield "\u0007\b\f\n\r\t\u000b\"\\".charAt(plain);
+            }
+        };
+    }
+
+    private int code(int from, int length, int radix) throws SyntaxException {
+        long value = 0;
+        for (int i = 0; i < length; i++) {
+            int digit = at < source.length() ? Character.digit(source.charAt(at++), radix) : -1;
+            if (digit < 0) {
+                throw fault(from, "an escape with too few digits");
+            }
+            value = value * radix + digit;
+        }
+        if (value > Character.MAX_CODE_POINT) {
+            throw fault(from, "an escape for no character");
+        }
+        return (int) value;
+    }
+
+    /** {@code <<END} and lines up to {@code END}; {@code <<-END} takes the end's indent away. */
+    private String heredoc() throws SyntaxException {
+        int from = at;
+        if (take(HEREDOC).isEmpty()) {
+            throw fault(from, "found '<<', expected a word and a line's end behind it");
+        }
+        boolean indented = !matcher.group(1).isEmpty();
+        String marker = matcher.group(2);
+        Matcher end = Pattern.compile("(?md)^([ \\t]*)" + marker + "[ \\t\\r]*$").matcher(source);
+        if (!end.find(at)) {
+            throw fault(from, "the text does not end: no line is " + marker);
+        }
+        String content = source.substring(at, end.start()).replace("\r\n", "\n");
+        at = end.end();
+        String indent = end.group(1);
+        return indented
+                        && content.lines()
+                                .allMatch(line -> line.isEmpty() || line.startsWith(indent))
+                ? content.replaceAll("(?md)^" + indent, "")
+                : content;
+    }
+
+    /** An error: another token was expected here. */
+    private SyntaxException unexpected(String expected) throws SyntaxException {
+        int first = next();
+        int from = at;
+        String word = take(WORD);
+        if (first == '"') {
+            word = '"' + shortened(string()) + '"';
+        } else if (!word.isEmpty()) {
+            word = shortened(word);
+        } else if (first == END) {
+            word = "the end";
+        } else if ("=,{}[]".indexOf(first) >= 0) {
+            word = "'" + (char) first + "'";
+        } else {
+            String found = Character.toString(source.codePointAt(at));
+            return fault(from, "found " + found + ", texts stand in double quotes");
+        }
+        return fault(from, "found " + word + ", expected " + expected);
+    }
+
+    /**
+     * A long token may be a key or a password without its quotes, so the message does not show it.
+     */
+    private static String shortened(String word) {
+        return word.length() <= 12 ? word : "…";
+    }
+
+    private SyntaxException fault(int place, String message) {
+        return new SyntaxException(source.substring(0, place), message);
+    }
+}

@@ -1,0 +1,109 @@
+package registry.common.os;
+
+import java.io.FileDescriptor;
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
+import java.util.function.UnaryOperator;
+
+/**
+ * An output for a log, written by a thread of its own. While its reader takes nothing a thousand
+ * writes are kept; more are dropped and counted, as are those that fail.
+ */
+public final class AsyncLogStream extends OutputStream {
+    private static final int MAX_WRITES = 1_000;
+    private static final Queue<AsyncLogStream> ALL = new ConcurrentLinkedQueue<>();
+
+    private static volatile UnaryOperator<byte[]> form = UnaryOperator.identity();
+
+    private final OutputStream out;
+    private final LongConsumer onDropped;
+    private final AtomicLong dropped = new AtomicLong();
+    private final ThreadPoolExecutor writer =
+            new ThreadPoolExecutor(
+                    1,
+                    1,
+                    0,
+                    TimeUnit.SECONDS,
+                    new LinkedBlockingQueue<>(MAX_WRITES),
+                    Thread.ofPlatform().daemon().name("log-output").factory(),
+                    (write, full) -> dropped.incrementAndGet());
+
+    /**
+     * @param out only used by one thread
+     * @param onDropped told how many writes were dropped, when the others have succeeded; may log
+     */
+    public AsyncLogStream(OutputStream out, LongConsumer onDropped) {
+        this.out = out;
+        this.onDropped = onDropped;
+        ALL.add(this);
+    }
+
+    /** Sets what becomes of each text before it is written. */
+    public static void setForm(UnaryOperator<byte[]> change) {
+        form = change;
+    }
+
+    /** Makes standard output and standard error of this process such outputs. */
+    public static void replaceStandardOutputs(LongConsumer onDropped) {
+        System.setOut(printer(FileDescriptor.out, onDropped));
+        System.setErr(printer(FileDescriptor.err, onDropped));
+        Runtime.getRuntime().addShutdownHook(new Thread(AsyncLogStream::awaitWritten));
+    }
+
+    private static PrintStream printer(FileDescriptor to, LongConsumer onDropped) {
+        var output = new AsyncLogStream(new FileOutputStream(to), onDropped);
+        return new PrintStream(output, false, StandardCharsets.UTF_8);
+    }
+
+    /** Waits at most a second for each output: to be called before a process is halted. */
+    public static void awaitWritten() {
+        try {
+            for (AsyncLogStream output : ALL) {
+                if (output.writer.getPoolSize() > 0) {
+                    output.writer.submit(() -> {}).get(1, TimeUnit.SECONDS);
+                }
+            }
+        } catch (InterruptedException | ExecutionException | TimeoutException e) {
+            // Nobody reads: what is left is lost.
+        }
+    }
+
+    @Override
+    public void write(int b) {
+        write(new byte[] {(byte) b}, 0, 1);
+    }
+
+    @Override
+    public void write(byte[] text, int offset, int length) {
+        if (length > 0) {
+            byte[] copy = Arrays.copyOfRange(text, offset, offset + length);
+            writer.execute(() -> writeNow(copy));
+        }
+    }
+
+    private void writeNow(byte[] text) {
+        try {
+            out.write(form.apply(text));
+        } catch (IOException e) {
+            dropped.incrementAndGet();
+            return;
+        }
+        // While others wait there may be no room for the line that tells of them.
+        if (dropped.get() > 0 && writer.getQueue().isEmpty()) {
+            onDropped.accept(dropped.getAndSet(0));
+        }
+    }
+}

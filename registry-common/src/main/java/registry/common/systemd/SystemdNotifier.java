@@ -1,0 +1,153 @@
+package registry.common.systemd;
+
+import static java.lang.foreign.ValueLayout.ADDRESS;
+import static java.lang.foreign.ValueLayout.JAVA_BYTE;
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+import static java.lang.foreign.ValueLayout.JAVA_SHORT;
+
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.lang.invoke.MethodHandle;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import registry.common.os.Libc;
+
+/**
+ * Systemd's notify protocol: datagrams to the socket that {@code NOTIFY_SOCKET} names. The JDK has
+ * no datagrams for UNIX sockets, so three functions of the C library are called; without {@code
+ * NOTIFY_SOCKET} nothing of that is loaded. Source: sd_notify(3). Safe for any thread.
+ */
+public final class SystemdNotifier {
+    private static final int AF_UNIX = 1;
+    private static final int SOCK_DGRAM = 2;
+    private static final int SOCK_CLOEXEC = 0x80000;
+    private static final int PATH_OFFSET = 2;
+    private static final int MAX_PATH = 108;
+
+    private final byte[] address;
+    private final long watchdogNanos;
+    private final Consumer<String> warnings;
+    private boolean ready;
+    private boolean broken;
+    private String status = "";
+    private long lastAlive = System.nanoTime();
+
+    /**
+     * @param environment what systemd gave: {@code NOTIFY_SOCKET}, {@code WATCHDOG_USEC} and {@code
+     *     WATCHDOG_PID}
+     * @param warnings gets one line if systemd can't be told anything
+     */
+    public SystemdNotifier(Map<String, String> environment, long pid, Consumer<String> warnings) {
+        this.warnings = warnings;
+        String socket = environment.getOrDefault("NOTIFY_SOCKET", "");
+        byte[] path = socket.getBytes(StandardCharsets.UTF_8);
+        if (socket.startsWith("@")) {
+            path[0] = 0;
+        }
+        address = path.length >= MAX_PATH ? new byte[0] : path;
+        String watched = environment.getOrDefault("WATCHDOG_PID", Long.toString(pid));
+        watchdogNanos =
+                watched.equals(Long.toString(pid)) ? period(environment.get("WATCHDOG_USEC")) : 0;
+    }
+
+    /** For this process, by its own environment. */
+    public static SystemdNotifier ofThisProcess(Consumer<String> warnings) {
+        return new SystemdNotifier(System.getenv(), ProcessHandle.current().pid(), warnings);
+    }
+
+    private static long period(@Nullable String micros) {
+        try {
+            return micros == null ? 0 : Long.parseLong(micros) * 1000;
+        } catch (NumberFormatException e) {
+            return 0;
+        }
+    }
+
+    /** Whether anybody listens. */
+    public boolean isOn() {
+        return address.length > 0;
+    }
+
+    /** How long systemd waits for a sign of life before it ends the process; zero for ever. */
+    public Duration watchdog() {
+        return isOn() ? Duration.ofNanos(watchdogNanos) : Duration.ZERO;
+    }
+
+    /**
+     * Says at the first call that the service is ready, and then that it is alive. To be called
+     * more often than a third of {@link #watchdog}.
+     */
+    public synchronized void alive() {
+        long now = System.nanoTime();
+        if (!ready) {
+            ready = send("READY=1");
+        } else if (watchdogNanos > 0 && now - lastAlive > watchdogNanos / 3 && send("WATCHDOG=1")) {
+            lastAlive = now;
+        }
+    }
+
+    /** Sets the line that {@code systemctl status} shows; an unchanged one is not sent again. */
+    public synchronized void status(String text) {
+        String line = text.replace('\n', ' ');
+        if (!line.equals(status) && send("STATUS=" + line)) {
+            status = line;
+        }
+    }
+
+    /** Says that the configuration is being read again; {@link #reloaded} has to follow. */
+    public void reloading() {
+        // System.nanoTime is CLOCK_MONOTONIC on Linux.
+        send("RELOADING=1\nMONOTONIC_USEC=" + System.nanoTime() / 1000);
+    }
+
+    /** Says that the service is ready again after {@link #reloading}. */
+    public void reloaded() {
+        send("READY=1");
+    }
+
+    public void stopping() {
+        send("STOPPING=1");
+    }
+
+    /** False when the message was not taken, as while systemd itself is started again. */
+    private synchronized boolean send(String message) {
+        if (address.length == 0 || broken) {
+            return true;
+        }
+        try (Arena arena = Arena.ofConfined()) {
+            int descriptor =
+                    (int) Functions.SOCKET.invokeExact(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+            MemorySegment to = arena.allocate(PATH_OFFSET + MAX_PATH);
+            to.set(JAVA_SHORT, 0, (short) AF_UNIX);
+            MemorySegment.copy(address, 0, to, JAVA_BYTE, PATH_OFFSET, address.length);
+            byte[] text = message.getBytes(StandardCharsets.UTF_8);
+            MemorySegment body = arena.allocateFrom(JAVA_BYTE, text);
+            // An abstract name ends with the length, a path with a zero that is there already.
+            int length = PATH_OFFSET + address.length + (address[0] == 0 ? 0 : 1);
+            long sent =
+                    (long)
+                            Functions.SENDTO.invokeExact(
+                                    descriptor, body, (long) text.length, 0, to, length);
+            int closed = (int) Functions.CLOSE.invokeExact(descriptor);
+            return sent >= 0 && closed == 0;
+        } catch (Throwable e) {
+            broken = true;
+            warnings.accept("systemd can't be notified: " + e);
+            return true;
+        }
+    }
+
+    private static final class Functions {
+        static final MethodHandle SOCKET =
+                Libc.function("socket", JAVA_INT, JAVA_INT, JAVA_INT, JAVA_INT);
+        static final MethodHandle SENDTO =
+                Libc.function(
+                        "sendto", JAVA_LONG, JAVA_INT, ADDRESS, JAVA_LONG, JAVA_INT, ADDRESS,
+                        JAVA_INT);
+        static final MethodHandle CLOSE = Libc.function("close", JAVA_INT, JAVA_INT);
+    }
+}

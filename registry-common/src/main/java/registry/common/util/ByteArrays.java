@@ -1,0 +1,65 @@
+package registry.common.util;
+
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+
+/** Messages and rows that consist of several parts. */
+public final class ByteArrays {
+    public static final byte[] NONE = {};
+
+    private ByteArrays() {}
+
+    /**
+     * The parts in a row: numbers with all bytes of their type, the highest first; texts in UTF-8
+     * behind their length, which is one byte; bytes as they are.
+     */
+    public static byte[] of(Object... parts) {
+        byte[][] all = new byte[parts.length][];
+        int length = 0;
+        for (int at = 0; at < parts.length; at++) {
+            all[at] = part(parts[at]);
+            length += all[at].length;
+        }
+        ByteBuffer out = ByteBuffer.allocate(length);
+        for (byte[] part : all) {
+            out.put(part);
+        }
+        return out.array();
+    }
+
+    private static byte[] part(Object part) {
+        if (part instanceof byte[] bytes) {
+            return bytes;
+        }
+        if (part instanceof String text) {
+            byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
+            if (bytes.length > 255) {
+                throw new IllegalArgumentException("longer than 255 bytes: " + text);
+            }
+            return of((byte) bytes.length, bytes);
+        }
+        if (part instanceof Byte number) {
+            return new byte[] {number};
+        }
+        if (part instanceof Short number) {
+            return ByteBuffer.allocate(Short.BYTES).putShort(number).array();
+        }
+        return part instanceof Integer number
+                ? ByteBuffer.allocate(Integer.BYTES).putInt(number).array()
+                : ByteBuffer.allocate(Long.BYTES).putLong((Long) part).array();
+    }
+
+    /** The next part, a text. */
+    public static String text(ByteBuffer in) {
+        byte[] text = new byte[Byte.toUnsignedInt(in.get())];
+        in.get(text);
+        return new String(text, StandardCharsets.UTF_8);
+    }
+
+    /** All that is left. */
+    public static byte[] rest(ByteBuffer in) {
+        byte[] rest = new byte[in.remaining()];
+        in.get(rest);
+        return rest;
+    }
+}

@@ -1,0 +1,54 @@
+package registry.common.limit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.net.InetAddress;
+import java.util.concurrent.FutureTask;
+import org.junit.jupiter.api.Test;
+
+class ClientQuotaTest {
+    private static final InetAddress ONE = InetAddress.ofLiteral("10.0.0.1");
+    private static final InetAddress OTHER = InetAddress.ofLiteral("10.0.0.2");
+
+    private final ClientQuota limit = new ClientQuota(4, 3);
+
+    @Test
+    void oneClientLeavesRoomForOthers() {
+        ClientQuota.Permit two = limit.tryTake(ONE, 2);
+        assertThat(limit.tryTake(ONE, 2)).as("more than each may have").isNull();
+        assertThat(limit.tryTake(ONE, 1)).isNotNull();
+        assertThat(limit.tryTake(OTHER, 2)).as("more than all may have").isNull();
+        assertThat(limit.tryTake(OTHER, 1)).isNotNull();
+        two.close();
+        two.close();
+        assertThat(limit.tryTake(OTHER, 1)).isNotNull();
+        assertThat(limit.tryTake(OTHER, 1)).isNotNull();
+        assertThat(limit.tryTake(OTHER, 1)).isNull();
+    }
+
+    @Test
+    void whoWantsMoreThanEachMayHaveGetsAllOfThat() {
+        assertThat(limit.tryTake(ONE, 100)).isNotNull();
+        assertThat(limit.tryTake(ONE, 1)).isNull();
+        assertThat(limit.tryTake(OTHER, 1)).isNotNull();
+    }
+
+    @Test
+    void whoWaitsGoesOnWhenOthersHaveEnded() throws Exception {
+        ClientQuota.Permit first = limit.take(ONE, 3);
+        var next = new FutureTask<>(() -> limit.take(ONE, 1));
+        Thread waiter = Thread.ofPlatform().start(next);
+        await().until(() -> waiter.getState() == Thread.State.TIMED_WAITING);
+        first.close();
+        next.get().close();
+        assertThat(limit.tryTake(ONE, 3)).isNotNull();
+    }
+
+    @Test
+    void aNetworkOfIpv6IsOneClient() {
+        assertThat(limit.tryTake(InetAddress.ofLiteral("2001:db8::1:0"), 3)).isNotNull();
+        assertThat(limit.tryTake(InetAddress.ofLiteral("2001:db8::2:0"), 1)).isNull();
+        assertThat(limit.tryTake(InetAddress.ofLiteral("2001:db8:0:1::"), 1)).isNotNull();
+    }
+}

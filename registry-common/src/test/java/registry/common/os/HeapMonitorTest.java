@@ -1,0 +1,76 @@
+package registry.common.os;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+
+/** A heap whose old generation has 160 bytes at most. */
+class HeapMonitorTest {
+    private static final long LIMIT = 120;
+
+    private long used;
+    private long live;
+    private long collected;
+    private int collections;
+    private long nanos;
+
+    private final HeapMonitor heap =
+            new HeapMonitor(
+                    160,
+                    () -> used + 10,
+                    () -> new HeapMonitor.Old(used, collected),
+                    () -> {
+                        collections++;
+                        used = live;
+                        collected = live;
+                        nanos += 10;
+                    },
+                    () -> nanos);
+
+    @Test
+    void garbageIsNoUse() {
+        live = 60;
+        used = 119;
+        assertThat(heap.checkExceeds(LIMIT)).isFalse();
+        assertThat(collections).isZero();
+        used = 130;
+        assertThat(heap.checkExceeds(LIMIT)).isFalse();
+        assertThat(collections).isOne();
+        assertThat(heap.percent()).isEqualTo(37);
+    }
+
+    @Test
+    void nearTheLimitTheHeapIsCollectedAfterEachSixteenth() {
+        live = 119;
+        used = 121;
+        heap.checkExceeds(LIMIT);
+        used = 129;
+        assertThat(heap.checkExceeds(LIMIT)).isFalse();
+        assertThat(collections).isOne();
+        live = 130;
+        used = 130;
+        assertThat(heap.checkExceeds(LIMIT)).isTrue();
+        assertThat(collections).isEqualTo(2);
+    }
+
+    @Test
+    void aFullHeapIsCollectedAgainAfterFiftyTimesAsLong() {
+        live = 130;
+        used = 140;
+        assertThat(heap.checkExceeds(LIMIT)).isTrue();
+        // Something was deleted.
+        live = 20;
+        nanos += 499;
+        assertThat(heap.checkExceeds(LIMIT)).isTrue();
+        nanos++;
+        assertThat(heap.checkExceeds(LIMIT)).isFalse();
+        assertThat(collections).isEqualTo(2);
+    }
+
+    @Test
+    void whatToSetFitsTheWholeHeap() {
+        // Of 512 MB, 24 belong to new objects.
+        assertThat(HeapMonitor.setting(488L << 20)).isEqualTo("REGISTRY_HEAP=512m");
+        assertThat(HeapMonitor.setting(489L << 20)).isEqualTo("REGISTRY_HEAP=512m");
+    }
+}

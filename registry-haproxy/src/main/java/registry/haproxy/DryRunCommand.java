@@ -1,0 +1,63 @@
+package registry.haproxy;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import registry.common.cli.Flags;
+import registry.haproxy.catalog.CatalogWatches;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.reconcile.ConfigRenderer;
+import registry.haproxy.reconcile.Engine;
+import registry.haproxy.reconcile.PublishedServices;
+import registry.haproxy.reconcile.RouteMaps;
+import registry.haproxy.reconcile.SlotLayout;
+import registry.haproxy.reconcile.SlotPlan;
+import registry.haproxy.runtime.RuntimeApi;
+import registry.haproxy.runtime.Slot;
+import registry.haproxy.runtime.SlotChange;
+import registry.haproxy.runtime.WorkerApi;
+
+/** Shows what {@code run} would do now, and does nothing. */
+final class DryRunCommand {
+    private DryRunCommand() {}
+
+    static int run(Flags flags) throws IOException, InterruptedException {
+        ControllerConfig config = PublishedServices.ask(HaproxyMain.read(flags));
+        var desired = CatalogWatches.ask(config);
+        var renderer = new ConfigRenderer(config);
+        var slotLayout = new SlotLayout(desired);
+        Path socket = config.haproxy().socket();
+        try (RuntimeApi.Session session =
+                WorkerApi.of(socket, config.haproxy().masterSocket()).connect()) {
+            Map<String, List<Slot>> actual = Slot.parse(session.send("show servers state"));
+            List<SlotPlan> plans = SlotPlan.all(renderer, desired, actual, session);
+            slotLayout.observe(config.services(), actual);
+            long version = print(renderer, slotLayout, actual);
+            commands(SlotPlan.changes(plans));
+            commands(RouteMaps.of(config).changes(session, actual.keySet()));
+            boolean loaded = ConfigRenderer.isSameStructure(Engine.version(session), version);
+            boolean roomy = plans.stream().allMatch(plan -> plan.unplaced().isEmpty());
+            System.out.println(loaded && roomy ? "# no reload" : "# then a reload");
+        } catch (IOException e) {
+            print(renderer, slotLayout, Map.of());
+            System.out.printf(
+                    "# HAProxy does not answer on %s: it would start with this%n", socket);
+        }
+        return 0;
+    }
+
+    private static long print(
+            ConfigRenderer renderer, SlotLayout slotLayout, Map<String, List<Slot>> actual) {
+        List<ServiceConfig> services = renderer.config().services();
+        long version = renderer.version(slotLayout.counts(services));
+        System.out.println(renderer.render(version, slotLayout.places(services, actual)));
+        return version;
+    }
+
+    private static void commands(List<SlotChange> changes) {
+        changes.forEach(
+                change -> change.commands().forEach(command -> System.out.println(command.text())));
+    }
+}

@@ -1,0 +1,194 @@
+package registry.haproxy;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
+import java.net.InetSocketAddress;
+import java.nio.channels.FileChannel;
+import java.nio.channels.FileLock;
+import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.common.systemd.SystemdNotifier;
+import registry.haproxy.catalog.CatalogWatches;
+import registry.haproxy.catalog.DesiredState;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.HaproxyConfig;
+import registry.haproxy.reconcile.Engine;
+import registry.haproxy.reconcile.PublishedServices;
+import registry.haproxy.reconcile.Reloader;
+import registry.haproxy.reconcile.RemovedServices;
+import registry.haproxy.reconcile.ReportPublisher;
+import registry.haproxy.reconcile.StatusBoard;
+import registry.haproxy.reconcile.StatusServer;
+import registry.haproxy.runtime.HaproxyProcess;
+import registry.haproxy.runtime.MasterCli;
+import registry.haproxy.runtime.RuntimeApi;
+import registry.haproxy.runtime.WorkerApi;
+
+/** Wires the companion, and ends what it began. */
+final class HaproxyController implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(HaproxyController.class);
+    private static final Duration AFTER_FAILURE = Duration.ofSeconds(1);
+
+    private final FileChannel lockFile;
+    private final Engine engine;
+    private final CatalogWatches catalogWatches;
+    private final PublishedServices published;
+    private final RemovedServices removed;
+    private final @Nullable HaproxyProcess process;
+    private final @Nullable StatusServer statusServer;
+    private final SystemdNotifier notifier =
+            SystemdNotifier.ofThisProcess(warning -> LOG.warn("{}", warning));
+    private final StatusBoard board;
+    private final ReportPublisher publisher;
+    private volatile boolean failed;
+
+    /** In the order of their ends; the last one is the engine's. */
+    private final List<Thread> threads = new ArrayList<>();
+
+    /**
+     * @param supervise whether HAProxy is ours to start and to stop
+     * @param haproxyOutput where the messages of a HAProxy that is ours go
+     * @throws IOException when the data folder cannot be used, also because another companion does
+     */
+    HaproxyController(ControllerConfig config, boolean supervise, Redirect haproxyOutput)
+            throws IOException {
+        Path data = config.dataDir();
+        Files.createDirectories(data);
+        lockFile = lock(data);
+        HaproxyConfig haproxy = config.haproxy();
+        Path masterSocket = masterSocket(config, supervise);
+        process =
+                supervise && masterSocket != null
+                        ? new HaproxyProcess(haproxy, masterSocket, haproxyOutput)
+                        : null;
+        board = new StatusBoard(data);
+        InetSocketAddress listen = config.listen();
+        statusServer = listen == null ? null : new StatusServer(listen, board);
+        DesiredState desired = DesiredState.of(config);
+        RuntimeApi worker = WorkerApi.of(haproxy.socket(), masterSocket);
+        var reloader = new Reloader(haproxy, MasterCli.of(masterSocket));
+        engine = new Engine(config, desired, worker, reloader, process, board, notifier);
+        catalogWatches = new CatalogWatches(desired, engine::wake);
+        publisher = new ReportPublisher(data, catalogWatches::clients, board::latest);
+        removed = new RemovedServices(config, desired, MasterCli.of(masterSocket), this::serve);
+        published =
+                new PublishedServices(config, desired, catalogWatches::clients, removed::replace);
+        published.replace(config);
+    }
+
+    private void serve(ControllerConfig config) {
+        engine.replace(config);
+        catalogWatches.follow(config);
+    }
+
+    private static @Nullable Path masterSocket(ControllerConfig config, boolean supervise) {
+        Path given = config.haproxy().masterSocket();
+        return given == null && supervise ? config.dataDir().resolve("haproxy-master.sock") : given;
+    }
+
+    /** Two companions would undo each other's work. */
+    static FileChannel lock(Path data) throws IOException {
+        FileChannel channel =
+                FileChannel.open(
+                        data.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+        try {
+            FileLock lock = channel.tryLock();
+            if (lock != null) {
+                return channel;
+            }
+        } catch (OverlappingFileLockException e) {
+            // Held by this very process: the same answer.
+        }
+        channel.close();
+        throw new IOException("another registry-haproxy runs with data_dir " + data);
+    }
+
+    void start() {
+        threads.add(Thread.ofVirtual().name("published").start(published));
+        threads.add(Thread.ofVirtual().name("removed").start(removed));
+        threads.add(Thread.ofVirtual().name("reports").start(publisher));
+        threads.add(Thread.ofPlatform().name("engine").start(this::follow));
+    }
+
+    /**
+     * Runs the engine. An error that it can't handle, as when memory is short, ends the companion
+     * and leaves HAProxy alone. A HAProxy that is ours would end, too: there the engine runs again.
+     */
+    private void follow() {
+        do {
+            try {
+                engine.run();
+                return;
+            } catch (RuntimeException | Error e) {
+                failed = true;
+                LOG.error("the engine has failed", e);
+                LockSupport.parkNanos(AFTER_FAILURE.toNanos());
+                failed = process == null;
+            }
+        } while (!failed);
+    }
+
+    boolean hasFailed() {
+        return failed;
+    }
+
+    /** Continues with another input. Sockets, paths and the data folder stay those of the start. */
+    void replace(ControllerConfig config) {
+        notifier.reloading();
+        published.replace(config);
+        notifier.reloaded();
+    }
+
+    /** What HAProxy did with the services when it was last looked at. */
+    JsonNode report() {
+        return board.latest();
+    }
+
+    void join() throws InterruptedException {
+        threads.getLast().join();
+    }
+
+    private static void end(Thread running) {
+        running.interrupt();
+        try {
+            running.join(Duration.ofSeconds(5));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        abandon();
+        if (process != null && !failed) {
+            process.close();
+        }
+    }
+
+    /** Ends, and leaves a HAProxy that is ours to serve on. */
+    void abandon() throws IOException {
+        notifier.stopping();
+        threads.forEach(HaproxyController::end);
+        try {
+            engine.finishWrites();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        publisher.withdraw(!failed);
+        if (statusServer != null) {
+            statusServer.close();
+        }
+        catalogWatches.close();
+        lockFile.close();
+    }
+}

@@ -1,0 +1,103 @@
+package registry.haproxy;
+
+import ch.qos.logback.classic.Level;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.Security;
+import java.util.List;
+import java.util.Map;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.common.cli.CommandSpecs;
+import registry.common.cli.Flags;
+import registry.common.os.AsyncLogStream;
+import registry.common.os.DurableFiles;
+import registry.common.os.HostEnvironment;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.InvalidConfigException;
+
+/**
+ * {@code registry-haproxy}: exit code 0 when all is well, 1 when it could not be done, 2 for bad
+ * usage or a bad input file.
+ */
+public final class HaproxyMain {
+    static final int FAILED = 1;
+    static final int BAD_INPUT = 2;
+    static final CommandSpecs COMMANDS = new CommandSpecs(HaproxyMain.class);
+    private static final String PROGRAM = "registry-haproxy";
+
+    private interface Action {
+        /** Returns the exit code. */
+        int run(Flags flags) throws IOException, InterruptedException;
+    }
+
+    private static final Map<String, Action> ACTIONS =
+            Map.of(
+                    "run", RunCommand::run,
+                    "dry-run", DryRunCommand::run,
+                    "check", CheckCommand::run,
+                    "status", StatusCommand::run);
+
+    private HaproxyMain() {}
+
+    public static void main(String[] words) {
+        HostEnvironment.takeName(HaproxyMain.class);
+        // The JVM's DNS cache would hide a changed record for longer than resolve_interval.
+        Security.setProperty("networkaddress.cache.ttl", "0");
+        Security.setProperty("networkaddress.cache.negative.ttl", "0");
+        if (words.length > 0 && words[0].equals("run")) {
+            AsyncLogStream.replaceStandardOutputs(lines ->
+                    LoggerFactory.getLogger(HaproxyMain.class)
+                            .warn("{} lines of the log were dropped, nobody took them", lines));
+        }
+        System.exit(execute(words));
+    }
+
+    public static int execute(String... words) {
+        String name = words.length == 0 ? "" : words[0];
+        Action action = ACTIONS.get(name);
+        if (action == null) {
+            boolean asked = List.of("-h", "-help", "--help").contains(name);
+            (asked ? System.out : System.err)
+                    .printf(
+                            "Usage: %s <command> [options]%n%nAvailable commands are:%n%s%n",
+                            PROGRAM, COMMANDS.summaries(COMMANDS.names()));
+            return asked ? 0 : BAD_INPUT;
+        }
+        try {
+            Flags flags = COMMANDS.flags(name);
+            if (!flags.parse(List.of(words).subList(1, words.length), true)) {
+                System.out.println(COMMANDS.usage(PROGRAM, name));
+                return 0;
+            }
+            if (!flags.arguments().isEmpty()) {
+                System.err.println(COMMANDS.usage(PROGRAM, name));
+                return BAD_INPUT;
+            }
+            return action.run(flags);
+        } catch (IOException | InterruptedException | RuntimeException e) {
+            System.err.println(DurableFiles.explain(e));
+            return e instanceof InvalidConfigException || e instanceof Flags.UsageException
+                    ? BAD_INPUT
+                    : FAILED;
+        }
+    }
+
+    static Path file(Flags flags) {
+        return Path.of(flags.get("config", "/etc/registry-haproxy.yaml"));
+    }
+
+    /** Reads the input, and sets the level of the log. */
+    static ControllerConfig read(Flags flags) {
+        Level level = Level.toLevel(flags.get("log-level", "info"), null);
+        if (level == null) {
+            throw new InvalidConfigException(
+                    "-log-level: \"%s\" is not one of trace, debug, info, warn, error"
+                            .formatted(flags.get("log-level")));
+        }
+        ((ch.qos.logback.classic.Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME))
+                .setLevel(level);
+        return ConfigReader.read(file(flags), Path.of(flags.get("as", file(flags).toString())));
+    }
+}

@@ -1,0 +1,263 @@
+package registry.haproxy.catalog;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import registry.api.HealthCheck;
+import registry.api.json.Json;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.config.ControllerConfig.Subset;
+import registry.haproxy.config.LogSanitizer;
+
+/**
+ * One answer of {@code /v1/health/service/NAME}. Anyone who may register a service writes its
+ * entries, so nothing in them is trusted, and one bad entry does not affect the others.
+ *
+ * @param members may get traffic
+ * @param failing where instances are that are not healthy
+ * @param critical the failing instances that have a critical check, not just a warning
+ * @param others where instances are that are registered and not asked for, as far as that is known
+ */
+public record HealthResponse(
+        List<DesiredServer> members,
+        Set<Endpoint> failing,
+        Set<Endpoint> critical,
+        Set<Endpoint> others,
+        List<SkippedInstance> skipped) {
+    private static final int MAX_NAME = 255;
+
+    /**
+     * Returns the entries of a response.
+     *
+     * @throws IOException if the body is not a JSON array
+     */
+    static List<JsonNode> entries(byte[] body) throws IOException {
+        JsonNode list;
+        try {
+            list = Json.mapper().readTree(body);
+        } catch (JsonProcessingException e) {
+            throw new IOException("the answer is not JSON: " + e.getOriginalMessage());
+        }
+        if (!list.isArray()) {
+            throw new IOException("the answer is not a list");
+        }
+        return list.valueStream().toList();
+    }
+
+    /** Returns the host names that must be resolved to serve these entries. */
+    static Set<String> hostnames(List<JsonNode> entries, ServiceConfig service) {
+        return entries.stream()
+                .filter(entry -> hasMeta(entry, service))
+                .flatMap(entry -> validAddress(entry, service).stream())
+                .filter(InstanceAddress::isHostname)
+                .map(InstanceAddress::host)
+                .collect(Collectors.toSet());
+    }
+
+    /**
+     * Returns the address of an entry.
+     *
+     * @throws IllegalArgumentException with the reason, if the registration cannot be used
+     */
+    private static InstanceAddress validate(JsonNode entry, ServiceConfig service) {
+        refuseBadName(entry.path("Service").path("ID").asText());
+        refuseBadName(entry.path("Node").path("Node").asText());
+        return InstanceAddress.of(entry, service);
+    }
+
+    private static Optional<InstanceAddress> validAddress(JsonNode entry, ServiceConfig service) {
+        try {
+            return Optional.of(validate(entry, service));
+        } catch (IllegalArgumentException e) {
+            return Optional.empty();
+        }
+    }
+
+    /**
+     * Sorts the entries of a response by what HAProxy should do with them.
+     *
+     * @param resolved the current address of each host name that has one
+     */
+    static HealthResponse of(
+            List<JsonNode> entries, ServiceConfig service, Map<String, InetAddress> resolved) {
+        Map<Endpoint, DesiredServer> members = new HashMap<>();
+        Set<Endpoint> failing = new HashSet<>();
+        Set<Endpoint> critical = new HashSet<>();
+        Set<Endpoint> others = new HashSet<>();
+        List<SkippedInstance> skipped = new ArrayList<>();
+        for (JsonNode entry :
+                service.singleWriter() ? withoutStandbys(entries, service) : entries) {
+            String node = entry.path("Node").path("Node").asText();
+            String id = entry.path("Service").path("ID").asText();
+            String name = LogSanitizer.of(node + "/" + id);
+            try {
+                Endpoint endpoint = validate(entry, service).resolve(resolved);
+                Optional<DesiredServer> member = member(entry, endpoint, name, service);
+                if (member.isPresent()) {
+                    members.merge(
+                            member.get().endpoint(),
+                            member.get(),
+                            (first, second) -> oneOf(first, second, skipped));
+                } else {
+                    (hasMeta(entry, service) ? failing : others).add(endpoint);
+                    if (isCritical(entry)) {
+                        critical.add(endpoint);
+                    }
+                }
+            } catch (IllegalArgumentException e) {
+                // An instance that the service does not select may have any address.
+                if (hasMeta(entry, service)) {
+                    skipped.add(new SkippedInstance(name, String.valueOf(e.getMessage())));
+                }
+            }
+        }
+        // Answers come in any order; the same set shall always give the same file.
+        List<DesiredServer> sorted = new ArrayList<>(members.values());
+        sorted.sort(
+                Comparator.comparing(DesiredServer::name)
+                        .thenComparing(m -> m.endpoint().toString()));
+        critical.removeAll(members.keySet());
+        return new HealthResponse(
+                List.copyOf(sorted), failing, critical, others, List.copyOf(skipped));
+    }
+
+    private static boolean isCritical(JsonNode entry) {
+        return entry.path("Checks")
+                .valueStream()
+                .filter(check -> !HealthCheck.isMaintenance(check.path("CheckID").asText()))
+                .anyMatch(check -> check.path("Status").asText().equals(HealthCheck.CRITICAL));
+    }
+
+    /**
+     * Returns the writer and the invalid entries, which are reported as skipped. The choice does
+     * not depend on whether a host name resolves, because that differs by host.
+     */
+    private static List<JsonNode> withoutStandbys(List<JsonNode> entries, ServiceConfig service) {
+        Map<Boolean, List<JsonNode>> byValidity =
+                entries.stream()
+                        .collect(
+                                Collectors.partitioningBy(
+                                        entry -> validAddress(entry, service).isPresent()));
+        Optional<JsonNode> writer =
+                byValidity.getOrDefault(true, List.of()).stream()
+                        .filter(entry -> hasMeta(entry, service) && isPassing(entry))
+                        .min(WriterOrder.of(service));
+        return Stream.concat(writer.stream(), byValidity.getOrDefault(false, List.of()).stream())
+                .toList();
+    }
+
+    private static boolean isPassing(JsonNode entry) {
+        return entry.path("Checks")
+                .valueStream()
+                .allMatch(check -> check.path("Status").asText().equals(HealthCheck.PASSING));
+    }
+
+    /**
+     * The one to serve of two with the same address: the first, unless only the second takes
+     * requests.
+     */
+    private static DesiredServer oneOf(
+            DesiredServer first, DesiredServer second, List<SkippedInstance> skipped) {
+        boolean isFirst = first.takesRequests() || !second.takesRequests();
+        DesiredServer served = isFirst ? first : second;
+        String why = "same address and port as " + served.name();
+        skipped.add(new SkippedInstance((isFirst ? second : first).name(), why));
+        return served;
+    }
+
+    /** This answer, when {@code all} has every instance of the service. */
+    HealthResponse among(HealthResponse all) {
+        Set<Endpoint> rest = new HashSet<>(others);
+        rest.addAll(all.others);
+        rest.addAll(all.failing);
+        all.members.forEach(member -> rest.add(member.endpoint()));
+        return new HealthResponse(members, failing, critical, rest, skipped);
+    }
+
+    /**
+     * Names never reach HAProxy. But a name with control characters, or a very long one, is
+     * probably an attack, and no operator could type it to drain the instance.
+     */
+    private static void refuseBadName(String name) {
+        if (name.length() > MAX_NAME) {
+            throw new IllegalArgumentException("a name of " + name.length() + " characters");
+        }
+        if (name.codePoints().anyMatch(Character::isISOControl)) {
+            throw new IllegalArgumentException("a control character in its name");
+        }
+    }
+
+    /** Empty when the instance is as good as any but may not take traffic now. */
+    private static Optional<DesiredServer> member(
+            JsonNode entry, Endpoint endpoint, String name, ServiceConfig service) {
+        if (!hasMeta(entry, service)) {
+            return Optional.empty();
+        }
+        boolean warning = false;
+        boolean draining = false;
+        for (JsonNode check : entry.path("Checks")) {
+            String status = check.path("Status").asText();
+            if (status.equals(HealthCheck.WARNING)) {
+                warning = true;
+            } else if (!status.equals(HealthCheck.PASSING)) {
+                if (!HealthCheck.isMaintenance(check.path("CheckID").asText())) {
+                    return Optional.empty();
+                }
+                draining = true;
+            }
+        }
+        if (warning && service.health().equals("passing")) {
+            return Optional.empty();
+        }
+        JsonNode instance = entry.path("Service");
+        int weight =
+                service.weights().equals("registration")
+                        ? weight(instance.path("Weights").path(warning ? "Warning" : "Passing"))
+                        : 1;
+        int subset = subset(entry, service.split());
+        return Optional.of(new DesiredServer(endpoint, weight, draining, name, subset));
+    }
+
+    /** Returns the position of the first matching subset, as in {@link DesiredServer#subset}. */
+    private static int subset(JsonNode entry, List<Subset> split) {
+        JsonNode instance = entry.path("Service");
+        for (int at = 0; at < split.size(); at++) {
+            Subset subset = split.get(at);
+            List<String> tags = instance.path("Tags").valueStream().map(JsonNode::asText).toList();
+            // The registry's own tag filter ignores case, too.
+            if (subset.tags().stream()
+                            .allMatch(tag -> tags.stream().anyMatch(tag::equalsIgnoreCase))
+                    && containsAll(instance.path("Meta"), subset.meta())
+                    && containsAll(entry.path("Node").path("Meta"), subset.nodeMeta())) {
+                return at + 1;
+            }
+        }
+        return DesiredServer.NO_SUBSET;
+    }
+
+    private static boolean hasMeta(JsonNode entry, ServiceConfig service) {
+        return containsAll(entry.path("Service").path("Meta"), service.meta());
+    }
+
+    private static boolean containsAll(JsonNode meta, Map<String, String> wanted) {
+        return wanted.entrySet().stream()
+                .allMatch(pair -> meta.path(pair.getKey()).asText("").equals(pair.getValue()));
+    }
+
+    private static int weight(JsonNode weight) {
+        return weight.isIntegralNumber() && weight.canConvertToInt()
+                ? Math.max(0, weight.intValue())
+                : 1;
+    }
+}

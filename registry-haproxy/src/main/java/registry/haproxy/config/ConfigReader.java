@@ -1,0 +1,323 @@
+package registry.haproxy.config;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.MapperFeature;
+import com.fasterxml.jackson.databind.PropertyNamingStrategies;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.IntNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.node.TextNode;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
+import registry.api.json.Json;
+import registry.common.os.DurableFiles;
+import registry.haproxy.config.ControllerConfig.AgentsTls;
+import registry.haproxy.config.ControllerConfig.FrontendConfig;
+import registry.haproxy.config.ControllerConfig.Mode;
+import registry.haproxy.config.ControllerConfig.Route;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.config.ControllerConfig.Subset;
+
+/**
+ * Makes a {@link ControllerConfig} of an input file whose single values {@link ConfigSchema}
+ * checks.
+ */
+public final class ConfigReader {
+    static final JsonMapper MAPPER =
+            Json.mapper()
+                    .rebuild()
+                    .propertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE)
+                    .enable(MapperFeature.ACCEPT_CASE_INSENSITIVE_ENUMS)
+                    .enable(DeserializationFeature.ACCEPT_SINGLE_VALUE_AS_ARRAY)
+                    .build();
+
+    /** How long the last instances are served: a century stands for ever. */
+    private static final Map<String, String> ON_EMPTY = Map.of("keep", "876000h", "drop", "0s");
+
+    private final ConfigDocument input;
+
+    private ConfigReader(ConfigDocument input) {
+        this.input = input;
+    }
+
+    public static ControllerConfig read(Path file) {
+        return read(file, file);
+    }
+
+    /**
+     * @param place where the file will be: relative paths begin there
+     * @throws InvalidConfigException naming every mistake
+     */
+    public static ControllerConfig read(Path file, Path place) {
+        try {
+            return parse(place, Files.readString(file, StandardCharsets.UTF_8));
+        } catch (NoSuchFileException e) {
+            throw new InvalidConfigException(file + ": there is no such file");
+        } catch (IOException e) {
+            throw new InvalidConfigException(file + ": cannot be read: " + e);
+        }
+    }
+
+    public static ControllerConfig parse(Path file, String text) {
+        var input = new ConfigDocument(file, text);
+        Path folder = Objects.requireNonNullElse(file.toAbsolutePath().getParent(), Path.of("/"));
+        JsonNode given = input.read();
+        JsonNode document = new ConfigSchema(input, folder).complete(given.deepCopy());
+        input.refuseProblems();
+        var root = (ObjectNode) document;
+        var reader = new ConfigReader(input);
+        reader.deriveDefaults(root);
+        input.refuseProblems();
+        root.put("file", file.getFileName().toString());
+        try {
+            ControllerConfig config = MAPPER.treeToValue(root, ControllerConfig.class);
+            reader.refuseConflicts(config);
+            new IneffectiveSettings(input, given, config).report();
+            input.refuseProblems();
+            return config;
+        } catch (JsonProcessingException e) {
+            throw new InvalidConfigException(file + ": " + e.getOriginalMessage());
+        }
+    }
+
+    /** Puts in what is absent and depends on other keys. */
+    private void deriveDefaults(ObjectNode root) {
+        var haproxy = (ObjectNode) root.get("haproxy");
+        haproxy.putIfAbsent(
+                "state_file", TextNode.valueOf(root.get("data_dir").textValue() + "/server-state"));
+        if (haproxy.has("template")) {
+            readTemplate(haproxy);
+        } else if (!haproxy.has("files")) {
+            haproxy.putIfAbsent("max_connections", IntNode.valueOf(4096));
+        }
+        haproxy.putIfAbsent("files", haproxy.get("config"));
+        root.set("frontends", listed(root.get("frontends")));
+        root.set("services", listed(root.get("services")));
+        if (root.get("services").isEmpty() && root.get("publish").isEmpty()) {
+            input.problem("services", "expected at least one service, or publish");
+        }
+        ArrayNode all = MAPPER.createArrayNode().addAll((ArrayNode) root.get("services"));
+        for (JsonNode member : all.addAll((ArrayNode) root.get("publish"))) {
+            var service = (ObjectNode) member;
+            service.putIfAbsent("service", service.get("key"));
+            var check = (ObjectNode) service.get("check");
+            boolean isHttp = Stream.of("path", "method", "host", "expect").anyMatch(check::has);
+            check.putIfAbsent("type", TextNode.valueOf(isHttp ? "http" : "tcp"));
+            check.putIfAbsent("method", TextNode.valueOf("GET"));
+            // The user named no path to check: any answer but a server error shows that the
+            // instance is alive.
+            check.putIfAbsent(
+                    "expect", TextNode.valueOf(check.has("path") ? "200-399" : "200-499"));
+            check.putIfAbsent("path", TextNode.valueOf("/"));
+            if (service.get("single_writer").booleanValue()) {
+                IneffectiveSettings.IMPLIED_BY_SINGLE_WRITER.forEach(service::put);
+            }
+            JsonNode onEmpty = service.get("on_empty");
+            service.put(
+                    "on_empty",
+                    ON_EMPTY.getOrDefault(onEmpty.asText(), onEmpty.path("after").asText()));
+        }
+        Set<String> keys = new HashSet<>();
+        root.get("services").forEach(service -> keys.add(service.get("key").textValue()));
+        ArrayNode services = MAPPER.createArrayNode();
+        root.get("services")
+                .forEach(service -> services.addAll(withStandby((ObjectNode) service, keys)));
+        root.set("services", services);
+    }
+
+    /**
+     * The service, and what stands by for it. The instances of another datacenter have a backend of
+     * their own, and no entrance.
+     *
+     * @param keys of the services that {@code backup} may name
+     */
+    private static ArrayNode withStandby(ObjectNode service, Set<String> keys) {
+        ArrayNode both = MAPPER.createArrayNode().add(service);
+        String backup = service.path("backup").textValue();
+        String key = service.get("key").textValue();
+        String standby = key + (key.contains(":") ? ":" : "-") + backup;
+        if (backup != null && !keys.contains(backup)) {
+            both.add(service.deepCopy().put("key", standby).put("datacenter", backup));
+            ((ObjectNode) both.get(1))
+                    .remove(List.of("backup", "bind", "tls", "route", "frontend"));
+        }
+        service.put("standby", both.size() == 1 ? backup : standby);
+        return both;
+    }
+
+    /** The same, from a service with its defaults to the records. */
+    public static List<ServiceConfig> services(ObjectNode service, Set<String> keys) {
+        return List.of(MAPPER.convertValue(withStandby(service, keys), ServiceConfig[].class));
+    }
+
+    private void readTemplate(ObjectNode haproxy) {
+        String file = haproxy.get("template").textValue();
+        try {
+            byte[] bytes = Files.readAllBytes(Path.of(file));
+            String text = new String(bytes, StandardCharsets.UTF_8);
+            if (text.contains("\ufffd")) {
+                text = new String(bytes, StandardCharsets.ISO_8859_1);
+            }
+            ConfigTemplate template = ConfigTemplate.of(file, text.replace("\r\n", "\n"));
+            haproxy.putObject("template").put("text", template.text());
+        } catch (IOException e) {
+            input.problem("haproxy.template", "cannot be read: " + DurableFiles.reason(e));
+        }
+    }
+
+    /** Sections that know the keys they had. */
+    private static ArrayNode listed(JsonNode sections) {
+        ArrayNode list = MAPPER.createArrayNode();
+        sections.properties()
+                .forEach(member ->
+                        list.add(((ObjectNode) member.getValue()).put("key", member.getKey())));
+        return list;
+    }
+
+    /** Refuses what would be no mistake to HAProxy, but never be reached. */
+    private void refuseConflicts(ControllerConfig config) {
+        AgentsTls tls = config.agentsTls();
+        if (tls != null && tls.key() != null && tls.certificate() == null) {
+            input.problem("agents_tls.key", "it needs a certificate");
+        }
+        Map<String, String> owners = new HashMap<>();
+        Set<String> entrances = new HashSet<>();
+        for (FrontendConfig frontend : config.frontends()) {
+            entrances.add(frontend.key());
+            own(owners, "frontends." + frontend.key(), "bind", frontend.bind());
+            if (frontend.bind().isEmpty() && config.haproxy().template() == null) {
+                input.problem(
+                        "frontends." + frontend.key() + ".bind", "missing: where HAProxy listens");
+            }
+        }
+        Set<String> standbys = new HashSet<>();
+        Map<String, ServiceConfig> services = new HashMap<>();
+        for (ServiceConfig service : config.services()) {
+            standbys.add(service.standby());
+            if (services.put(service.key(), service) != null) {
+                input.problem(
+                        "services." + service.key(),
+                        "has the name of a backup: another name is needed");
+            }
+        }
+        for (ServiceConfig service : config.services()) {
+            String path = "services." + service.key();
+            ServiceConfig behind = service;
+            for (int steps = 0; behind != null && steps < services.size(); steps++) {
+                behind = services.get(behind.standby());
+            }
+            if (behind != null) {
+                input.problem(path + ".backup", "leads into a circle with " + behind.key());
+            }
+            if (!service.bind().isEmpty() && entrances.contains(service.key())) {
+                input.problem(path, "has a bind, and the name of a frontend: one has to go");
+            }
+            own(owners, path, "bind", service.bind());
+            validateSplit(path, service.split());
+            service.routes()
+                    .forEach(route -> refuseLostRoute(path, service, route, entrances, owners));
+            if (service.routes().isEmpty()
+                    && service.bind().isEmpty()
+                    && !standbys.contains(service.key())
+                    && config.haproxy().template() == null) {
+                input.problem(
+                        path + ".bind",
+                        "missing: where HAProxy listens for this service, as in \"127.0.0.1:9000\"; or a route");
+            }
+        }
+        for (FrontendConfig frontend : config.frontends()) {
+            String key = frontend.defaultService();
+            ServiceConfig service = services.get(key);
+            if (key != null && (service == null || service.mode() != Mode.HTTP)) {
+                input.problem(
+                        "frontends." + frontend.key() + ".default",
+                        "\"" + key + "\" is not a service with mode http");
+            }
+        }
+        for (int at = 0; at < config.publish().size(); at++) {
+            ObjectNode rule = config.publish().get(at);
+            String path = "publish[" + at + "]";
+            String frontend = rule.get("frontend").textValue();
+            if (!entrances.contains(frontend)) {
+                input.problem(path + ".frontend", "\"" + frontend + "\" is not under frontends");
+            }
+            validateSplit(
+                    path,
+                    List.of(
+                            MAPPER.convertValue(
+                                    rule.deepCopy().withArray("split"), Subset[].class)));
+            own(owners, path, "tag for " + frontend, List.of(rule.get("tag").textValue()));
+        }
+        if (config.haproxy().template() != null) {
+            Set<String> lost = config.haproxy().template().places().keySet();
+            lost.removeAll(services.keySet());
+            lost.forEach(key ->
+                    input.problem(
+                            "services." + LogSanitizer.of(key),
+                            "the template names this service, and there is none"));
+        }
+    }
+
+    private void validateSplit(String path, List<Subset> split) {
+        int total = split.stream().mapToInt(Subset::percent).sum();
+        if (total > 100) {
+            input.problem(
+                    path + ".split",
+                    "the percentages add up to " + total + ", expected at most 100");
+        }
+        for (int at = 0; at < split.size(); at++) {
+            Subset subset = split.get(at);
+            String subsetPath = path + ".split[" + at + "]";
+            if (!subset.hasSelector()) {
+                input.problem(
+                        subsetPath,
+                        "expected tags, meta or node_meta; instances in no subset get the remaining percentage");
+            } else if (split.subList(0, at).stream()
+                    .anyMatch(earlier -> earlier.includes(subset))) {
+                input.problem(
+                        subsetPath,
+                        "has no effect, because an earlier subset matches all of its instances");
+            }
+        }
+    }
+
+    private void own(Map<String, String> owners, String path, String what, List<String> things) {
+        for (String thing : things) {
+            String owner = owners.putIfAbsent(what + thing, path);
+            if (owner != null && !owner.equals(path)) {
+                input.problem(
+                        path, "%s \"%s\" is that of %s already".formatted(what, thing, owner));
+            }
+        }
+    }
+
+    private void refuseLostRoute(
+            String path,
+            ServiceConfig service,
+            Route route,
+            Set<String> entrances,
+            Map<String, String> owners) {
+        if (service.mode() != Mode.HTTP) {
+            input.problem(path + ".route", "only a service with mode http has one");
+        }
+        if (!entrances.contains(route.frontend())) {
+            input.problem(
+                    path + ".route.frontend",
+                    "\"" + route.frontend() + "\" is not under frontends");
+        }
+        own(owners, path, "route of " + route.frontend(), route.keys());
+    }
+}

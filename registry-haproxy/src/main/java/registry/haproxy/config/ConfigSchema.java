@@ -1,0 +1,194 @@
+package registry.haproxy.config;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.node.TextNode;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import registry.api.json.GoDuration;
+import registry.api.json.Json;
+
+/**
+ * The keys of the input, with the form and the default of each: {@code
+ * registry-haproxy.schema.json}, which editors use too. Beside the words of JSON Schema that occur
+ * there, {@code title} says what a message expects, {@code minDuration} bounds a duration, and the
+ * format {@code path} is counted from the input file.
+ */
+public final class ConfigSchema {
+    // HAProxy counts milliseconds in 31 bits.
+    private static final Duration LONGEST = Duration.ofHours(576);
+    private static final JsonNode ROOT = Json.tree(text().getBytes(StandardCharsets.UTF_8));
+
+    private final ConfigDocument input;
+    private final Path folder;
+
+    /**
+     * @param folder where relative paths begin
+     */
+    ConfigSchema(ConfigDocument input, Path folder) {
+        this.input = input;
+        this.folder = folder;
+    }
+
+    public static String text() {
+        try (InputStream in =
+                ConfigSchema.class.getResourceAsStream("/registry-haproxy.schema.json")) {
+            return new String(in.readAllBytes(), StandardCharsets.UTF_8);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** The document with its defaults; what is wrong in it is told to the input. */
+    JsonNode complete(JsonNode document) {
+        return complete("", document, ROOT);
+    }
+
+    private JsonNode complete(String path, JsonNode value, JsonNode schema) {
+        JsonNode rules = rules(schema, value);
+        if (!fits(value, rules)) {
+            input.problem(path, "expected " + expected(rules) + ", found " + found(value));
+        } else if (value instanceof ObjectNode section) {
+            refuseUnknownKeys(path, section, rules);
+            fill(path, section, rules);
+        } else if (value instanceof ArrayNode list) {
+            for (int at = 0; at < list.size(); at++) {
+                list.set(at, complete(path + "[" + at + "]", list.get(at), rules.get("items")));
+            }
+        } else if (rules.path("format").asText().equals("path")) {
+            return TextNode.valueOf(folder.resolve(value.textValue()).normalize().toString());
+        }
+        return value;
+    }
+
+    private void refuseUnknownKeys(String path, ObjectNode section, JsonNode rules) {
+        JsonNode known = rules.path("properties");
+        for (Map.Entry<String, JsonNode> member : section.properties()) {
+            String key = member.getKey();
+            String at = ConfigDocument.join(path, key);
+            if (rules.has("propertyNames")) {
+                complete(at, TextNode.valueOf(key), rules.get("propertyNames"));
+                member.setValue(complete(at, member.getValue(), rules.get("additionalProperties")));
+            } else if (known.has(key)) {
+                member.setValue(complete(at, member.getValue(), known.get(key)));
+            } else {
+                var names = new TreeSet<String>();
+                known.fieldNames().forEachRemaining(names::add);
+                input.problem(at, "unknown key, known are " + String.join(", ", names));
+            }
+        }
+    }
+
+    private void fill(String path, ObjectNode section, JsonNode rules) {
+        for (Map.Entry<String, JsonNode> key : rules.path("properties").properties()) {
+            JsonNode absent = key.getValue().get("default");
+            if (absent != null && !section.has(key.getKey())) {
+                String at = ConfigDocument.join(path, key.getKey());
+                section.set(key.getKey(), complete(at, absent.deepCopy(), key.getValue()));
+            }
+        }
+        for (JsonNode key : rules.path("required")) {
+            if (!section.has(key.textValue())) {
+                JsonNode description = rules.at("/properties/" + key.textValue() + "/description");
+                input.problem(
+                        ConfigDocument.join(path, key.textValue()),
+                        "missing: " + description.asText());
+            }
+        }
+    }
+
+    /** References resolved; of several forms the one that the value has, else the first. */
+    private static JsonNode rules(JsonNode schema, JsonNode value) {
+        if (schema.has("$ref")) {
+            ObjectNode rules = ROOT.at(schema.get("$ref").textValue().substring(1)).deepCopy();
+            JsonNode properties = rules.path("properties").deepCopy();
+            rules.setAll((ObjectNode) schema);
+            if (properties instanceof ObjectNode more && schema.has("properties")) {
+                more.setAll((ObjectNode) schema.get("properties"));
+                more.properties().removeIf(key -> key.getValue().isBoolean());
+                rules.set("properties", more);
+            }
+            rules.remove("$ref");
+            return rules(rules, value);
+        }
+        JsonNode forms = schema.path("oneOf");
+        for (JsonNode form : forms) {
+            JsonNode rules = rules(form, value);
+            if (fits(value, rules)) {
+                return rules;
+            }
+        }
+        return forms.isEmpty() ? schema : rules(forms.get(0), value);
+    }
+
+    /** Whether the value itself is right, whatever is in it. */
+    private static boolean fits(JsonNode value, JsonNode rules) {
+        if (rules.has("enum")) {
+            return rules.get("enum").valueStream().anyMatch(value::equals);
+        }
+        return switch (rules.get("type").textValue()) {
+            case "object" ->
+                    value.isObject() && value.size() >= rules.path("minProperties").asInt();
+            case "array" -> value.isArray() && value.size() >= rules.path("minItems").asInt();
+            case "boolean" -> value.isBoolean();
+            case "integer" ->
+                    value.canConvertToInt()
+                            && value.isIntegralNumber()
+                            && value.intValue() >= rules.get("minimum").intValue()
+                            && value.intValue() <= rules.get("maximum").intValue();
+            default ->
+                    value.isTextual()
+                            && value.textValue().matches(rules.get("pattern").textValue())
+                            && (!rules.has("minDuration")
+                                    || isInRange(value.textValue(), rules.get("minDuration")));
+        };
+    }
+
+    private static boolean isInRange(String text, JsonNode minDuration) {
+        try {
+            Duration duration = GoDuration.parse(text);
+            return duration.compareTo(GoDuration.parse(minDuration.textValue())) >= 0
+                    && duration.compareTo(LONGEST) <= 0;
+        } catch (IllegalArgumentException e) {
+            return false;
+        }
+    }
+
+    private static String expected(JsonNode rules) {
+        if (rules.has("minimum")) {
+            return "a number from %s to %s".formatted(rules.get("minimum"), rules.get("maximum"));
+        }
+        if (rules.has("minDuration")) {
+            return "%s, from %s to 576h"
+                    .formatted(
+                            rules.get("title").textValue(), rules.get("minDuration").textValue());
+        }
+        if (rules.has("title")) {
+            return rules.get("title").textValue();
+        }
+        return rules.has("enum")
+                ? rules.get("enum")
+                        .valueStream()
+                        .map(JsonNode::textValue)
+                        .collect(Collectors.joining(", ", "one of ", ""))
+                : "a mapping";
+    }
+
+    private static String found(JsonNode value) {
+        return switch (value.getNodeType()) {
+            case OBJECT -> value.isEmpty() ? "nothing" : "a mapping";
+            case ARRAY -> value.isEmpty() ? "nothing" : "a list";
+            case NULL, MISSING -> "nothing";
+            case STRING -> LogSanitizer.quoted(value.textValue());
+            default -> value.toString();
+        };
+    }
+}

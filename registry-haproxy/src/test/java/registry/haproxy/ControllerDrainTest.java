@@ -1,0 +1,248 @@
+package registry.haproxy;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.lang.module.ModuleDescriptor.Version;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.runtime.HaproxyVersion;
+import registry.haproxy.runtime.MasterCli;
+
+/** Instances come and go, one by one and all at once. */
+final class ControllerDrainTest extends ControllerFixture {
+    @Test
+    void moreInstancesThanSlotsAreAReloadAndNoLoss() throws Exception {
+        registry.put("web", "w0", "127.0.0.1", 20000);
+        start(web(""));
+        awaitServing(20000);
+        List<Integer> ports = new ArrayList<>(List.of(20000));
+        for (int more = 1; more < 20; more++) {
+            registry.put("web", "w" + more, "127.0.0.1", 20000 + more);
+            ports.add(20000 + more);
+        }
+        awaitServing(ports.toArray(Integer[]::new));
+        assertThat(file()).contains("server srv20 ");
+    }
+
+    @Test
+    void warningAndMaintenanceFollowTheirPolicy() throws Exception {
+        String entry =
+                """
+                {"Node":{"Node":"n1","Address":"127.0.0.1"},
+                 "Service":{"ID":"w%1$d","Address":"127.0.0.1","Port":2000%1$d,"Weights":{"Passing":10,"Warning":2}},
+                 "Checks":[{"CheckID":"%2$s","Status":"%3$s"}]}
+                """;
+        registry.putRaw("web", "w1", entry.formatted(1, "c", "passing"));
+        registry.putRaw("web", "w2", entry.formatted(2, "c", "warning"));
+        start(web("health: warning"));
+        awaitServing(20001, 20002);
+        await().atMost(5, SECONDS)
+                .untilAsserted(() ->
+                        assertThat(file())
+                                .contains(":20001 id 1 weight 10", ":20002 id 2 weight 2"));
+        registry.putRaw("web", "w1", entry.formatted(1, "_service_maintenance:w1", "critical"));
+        await().atMost(5, SECONDS).until(() -> server(20001).isDraining());
+        registry.putRaw("web", "w2", entry.formatted(2, "c", "critical"));
+        awaitServing(20001);
+        registry.putRaw("web", "w1", entry.formatted(1, "c", "passing"));
+        await().atMost(5, SECONDS).until(() -> !server(20001).isDraining());
+    }
+
+    /** The slot of an instance that is gone belongs to its connections until they end. */
+    @Test
+    void aRequestInFlightIsFinishedBeforeItsSlotIsFreed() throws Exception {
+        try (var slow = new BackendServer("slow")) {
+            registry.put("web", "w1", "127.0.0.1", slow.port());
+            start(web("on_empty: drop"));
+            awaitServing(slow.port());
+            CompletableFuture<String> answer = askSlow();
+            await().atMost(5, SECONDS).until(() -> slow.requests() == 1);
+            registry.remove("web", "w1");
+            awaitServing();
+            await().atMost(10, SECONDS).until(() -> server(slow.port()).sinceChange() >= 4);
+            slow.release();
+            assertThat(answer.get(5, SECONDS)).startsWith("HTTP/1.1 200").endsWith("slow");
+            await().atMost(5, SECONDS).until(() -> server(1).isUnused());
+        }
+    }
+
+    @Test
+    void aRequestThatOutlastsTheDrainTimeIsEnded() throws Exception {
+        try (var slow = new BackendServer("slow")) {
+            registry.put("web", "w1", "127.0.0.1", slow.port());
+            start(web("on_empty: drop\ndrain: 2s\nbackend: [\"retries 0\"]"));
+            awaitServing(slow.port());
+            CompletableFuture<String> answer = askSlow();
+            await().atMost(5, SECONDS).until(() -> slow.requests() == 1);
+            registry.remove("web", "w1");
+            assertThat(answer.get(10, SECONDS)).doesNotStartWith("HTTP/1.1 200");
+            slow.release();
+        }
+    }
+
+    @Test
+    void allInstancesReplacedAtOnceNeedNoMoreSlots() throws Exception {
+        registry.put("web", "w1", "127.0.0.1", 20001);
+        registry.put("web", "w2", "127.0.0.1", 20002);
+        start(web("slots: 2"));
+        awaitServing(20001, 20002);
+        registry.put("web", "w1", "127.0.0.1", 20003);
+        registry.put("web", "w2", "127.0.0.1", 20004);
+        awaitServing(20003, 20004);
+        await().atMost(5, SECONDS)
+                .untilAsserted(() -> assertThat(file()).contains(":20003 id", ":20004 id"));
+        assertThat(status()).contains("\"reloads\": 0");
+    }
+
+    @Test
+    void dynamicServersComeAndGoWithoutAReload() throws Exception {
+        try (var one = new BackendServer("one");
+                var two = new BackendServer("two")) {
+            start(web("servers: dynamic"));
+            await().atMost(15, SECONDS).until(() -> status().contains("\"inSync\": true"));
+            registry.put("web", "w1", "127.0.0.1", one.port());
+            awaitServing(one.port());
+            List<Integer> ports = new ArrayList<>(List.of(one.port(), two.port()));
+            registry.put("web", "w2", "127.0.0.1", two.port());
+            for (int more = 0; more < 20; more++) {
+                registry.put("web", "m" + more, "127.0.0.1", 20000 + more);
+                ports.add(20000 + more);
+            }
+            awaitServing(ports.toArray(Integer[]::new));
+            for (int more = 0; more < 20; more++) {
+                registry.remove("web", "m" + more);
+            }
+            awaitServing(one.port(), two.port());
+            try (var load = new LoadClient(frontend, 100)) {
+                await().atMost(10, SECONDS)
+                        .until(() -> load.answersOf("one") > 10 && load.answersOf("two") > 10);
+                load.close();
+                assertThat(load.failures()).isEmpty();
+            }
+            registry.remove("web", "w1");
+            awaitServing(two.port());
+            boolean canDelete =
+                    HaproxyVersion.ofProgram(RealHaproxy.binary())
+                            .filter(version -> version.compareTo(Version.parse("3.0.6")) >= 0)
+                            .isPresent();
+            await().atMost(15, SECONDS)
+                    .untilAsserted(() -> assertThat(servers()).hasSize(canDelete ? 1 : 22));
+            assertThat(status()).contains("\"reloads\": 0");
+            await().atMost(5, SECONDS)
+                    .untilAsserted(() ->
+                            assertThat(file())
+                                    .contains("server n1:w2 127.0.0.1:" + two.port() + " id ")
+                                    .doesNotContain(Endpoint.UNUSED.toString()));
+            // A reload for another reason takes them along.
+            renderer.replace(
+                    config(
+                            web(
+                                    "servers: dynamic\nbackend: [\"http-response set-header X-Other 1\"]")));
+            await().atMost(10, SECONDS).until(() -> status().contains("\"reloads\": 1"));
+            assertThat(serving("web")).containsExactly(two.port());
+            assertThat(servers()).singleElement().asString().contains(" n1:w2 ");
+        }
+    }
+
+    private List<String> servers() {
+        return RealHaproxy.ask(folder.resolve("ha.sock"), "show servers state web")
+                .orElse("")
+                .lines()
+                .filter(line -> line.matches("\\d+ web \\d+ (?!present-worker).*"))
+                .toList();
+    }
+
+    /** HAProxy refuses another weight than the first one for such an algorithm. */
+    @Test
+    void whatHaproxyRefusesAtRunTimeComesByAReload() throws Exception {
+        String entry =
+                """
+                {"Node":{"Node":"n1","Address":"127.0.0.1"},
+                 "Service":{"ID":"w%1$d","Address":"127.0.0.1","Port":2000%1$d,"Weights":{"Passing":10,"Warning":1}},
+                 "Checks":[{"CheckID":"_service_maintenance:w%1$d","Status":"%2$s"}]}
+                """;
+        registry.putRaw("web", "w1", entry.formatted(1, "passing"));
+        start(web("balance: source"));
+        awaitServing(20001);
+        registry.putRaw("web", "w2", entry.formatted(2, "passing"));
+        awaitServing(20001, 20002);
+        assertThat(server(20002).weight()).isEqualTo(10);
+        await().atMost(10, SECONDS)
+                .untilAsserted(
+                        () -> assertThat(status()).contains("\"problem\": null", "\"reloads\": 1"));
+        // In maintenance while HAProxy begins anew, which then knows no other weight than 0.
+        registry.putRaw("web", "w2", entry.formatted(2, "critical"));
+        await().atMost(10, SECONDS).until(() -> file().contains(":20002 id 2 weight 0 "));
+        MasterCli.Processes before = processes();
+        before.workers().forEach(RealHaproxy::kill);
+        RealHaproxy.kill(before.pid());
+        await().atMost(10, SECONDS).until(() -> masterPid() > 0 && masterPid() != before.pid());
+        awaitServing(20001, 20002);
+        registry.putRaw("web", "w2", entry.formatted(2, "passing"));
+        await().atMost(15, SECONDS)
+                .ignoreExceptions()
+                .until(() -> server(20002).weight() == 10 && !server(20002).isDraining());
+    }
+
+    /** It says half of the weight, and nothing new for now. */
+    @Test
+    void whatAnAgentSaysStays() throws Exception {
+        try (var agent = new ServerSocket(0, 100, InetAddress.getLoopbackAddress())) {
+            Thread.ofVirtual()
+                    .start(() -> {
+                        while (!agent.isClosed()) {
+                            try (Socket asked = agent.accept()) {
+                                asked.getOutputStream().write("50% drain\n".getBytes(US_ASCII));
+                            } catch (IOException e) {
+                                // HAProxy may have hung up.
+                            }
+                        }
+                    });
+            registry.put("web", "w1", "127.0.0.1", 20001);
+            start(
+                    web(
+                            "server_options: agent-check agent-inter 100ms agent-port "
+                                    + agent.getLocalPort()));
+            await().atMost(15, SECONDS)
+                    .ignoreExceptions()
+                    .until(() -> server(20001).isDraining() && server(20001).weight() == 50);
+            registry.put("web", "w2", "127.0.0.1", 20002);
+            await().atMost(15, SECONDS)
+                    .ignoreExceptions()
+                    .until(() -> server(20002).isDraining() && server(20002).weight() == 50);
+            assertThat(serving("web")).containsExactly(20001, 20002);
+            await().atMost(5, SECONDS).until(() -> status().contains("\"inSync\": true"));
+            assertThat(server(20001).isDraining()).isTrue();
+        }
+    }
+
+    @Test
+    void maintenanceDrainsAndThenLeaves() throws Exception {
+        String entry =
+                """
+                {"Node":{"Node":"n1","Address":"127.0.0.1"},
+                 "Service":{"ID":"w1","Address":"127.0.0.1","Port":20001},
+                 "Checks":[{"CheckID":"%s","Status":"%s"}]}
+                """;
+        registry.putRaw("web", "w1", entry.formatted("c", "passing"));
+        registry.put("web", "w2", "127.0.0.1", 20002);
+        start(web("drain: 2s"));
+        awaitServing(20001, 20002);
+        registry.putRaw("web", "w1", entry.formatted("_node_maintenance", "critical"));
+        await().atMost(2, SECONDS).until(() -> server(20001).isDraining());
+        awaitServing(20002);
+        registry.putRaw("web", "w1", entry.formatted("c", "passing"));
+        awaitServing(20001, 20002);
+        assertThat(server(20001).isDraining()).isFalse();
+    }
+}

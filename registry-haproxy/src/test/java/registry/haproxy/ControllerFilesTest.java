@@ -1,0 +1,80 @@
+package registry.haproxy;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import org.junit.jupiter.api.Test;
+import registry.haproxy.config.ConfigReader;
+
+/** What the user has beside the companion's file holds, and is followed. */
+final class ControllerFilesTest extends ControllerFixture {
+    @Test
+    void theUsersFilesAndRulesWin() throws Exception {
+        Files.writeString(
+                folder.resolve("own.cfg"),
+                """
+                global
+                    hard-stop-after 12h
+                    maxconn 500
+                backend acme
+                    mode http
+                    http-request return status 200 content-type text/plain string "challenge"
+                """);
+        try (var one = new BackendServer("one")) {
+            registry.put("web", "w1", "127.0.0.1", one.port());
+            String routes = "route: [{frontend: entrance, paths: /x}, {frontend: more, hosts: b}]";
+            String text =
+                    text("web: {" + routes + "}")
+                            .replace("  config:", "  files: [own.cfg, haproxy.cfg]\n  config:")
+                            .replace(
+                                    "frontends:\n",
+                                    """
+                                    frontends:
+                                      more: {bind: "127.0.0.1:%d"}
+                                    """
+                                            .formatted(entrance))
+                            .replace(
+                                    "  entrance:\n",
+                                    "  entrance:\n    frontend: use_backend acme if { path_beg /.well-known/ }\n");
+            start(ConfigReader.parse(folder.resolve("in.yaml"), text));
+            awaitServing(one.port());
+            await().atMost(10, SECONDS).until(() -> answer(frontend, "a", "/x").endsWith("one"));
+            assertThat(answer(entrance, "b", "/")).endsWith("one");
+            assertThat(answer(frontend, "a", "/.well-known/1")).endsWith("challenge");
+            assertThat(answer(frontend, "a", "/")).startsWith("HTTP/1.1 404").endsWith("no route");
+            assertThat(file()).doesNotContain("hard-stop-after", "    maxconn");
+        }
+    }
+
+    @Test
+    void aChangedCertificateIsLoaded() throws Exception {
+        Path certificate = folder.resolve("own.pem");
+        TestCertificate.write(certificate, folder.resolve("ca.pem"));
+        registry.put("web", "w1", "127.0.0.1", 20001);
+        String service = web("tls: {certificate: own.pem}");
+        start(service);
+        awaitServing(20001);
+        String before = serial(certificate);
+        Path renewed = Files.createDirectory(folder.resolve("renewed")).resolve("own.pem");
+        TestCertificate.write(renewed, folder.resolve("ca.pem"));
+        Files.move(renewed, certificate, StandardCopyOption.REPLACE_EXISTING);
+        // It is looked for once a minute, and when the input is read.
+        renderer.replace(config(service));
+        await().atMost(15, SECONDS)
+                .until(() -> !serial(certificate).isEmpty() && !serial(certificate).equals(before));
+    }
+
+    private String serial(Path certificate) throws IOException {
+        return RealHaproxy.ask(folder.resolve("ha.sock"), "show ssl cert " + certificate)
+                .orElse("")
+                .lines()
+                .filter(line -> line.startsWith("Serial: "))
+                .findFirst()
+                .orElse("");
+    }
+}

@@ -1,0 +1,282 @@
+package registry.haproxy;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.reconcile.Engine;
+import registry.haproxy.runtime.MasterCli;
+import registry.haproxy.runtime.RuntimeApi;
+import registry.haproxy.runtime.Slot;
+import registry.haproxy.runtime.UnixRuntimeApi;
+
+/** A whole companion with a real HAProxy, against a registry that speaks the blocking API. */
+@Execution(ExecutionMode.CONCURRENT)
+abstract class ControllerFixture {
+    @TempDir Path folder;
+    final int frontend = RealHaproxy.freePort();
+    final int entrance = RealHaproxy.freePort();
+    final int status = RealHaproxy.freePort();
+    StubRegistry registry;
+    HaproxyController renderer;
+
+    @BeforeEach
+    void begin() throws IOException {
+        registry = new StubRegistry();
+    }
+
+    @AfterEach
+    void end() throws IOException {
+        if (renderer != null) {
+            renderer.close();
+        }
+        // One that a failed test has left without a companion.
+        if (masterPid() > 0) {
+            RealHaproxy.kill(masterPid());
+        }
+        registry.close();
+    }
+
+    void start(String service) throws IOException {
+        start(config(service));
+    }
+
+    void start(ControllerConfig config) throws IOException {
+        renderer =
+                new HaproxyController(
+                        config, true, Redirect.appendTo(folder.resolve("haproxy.log").toFile()));
+        renderer.start();
+    }
+
+    ControllerConfig config(String services) {
+        return ConfigReader.parse(folder.resolve("input.yaml"), text(services));
+    }
+
+    /** Returns the configuration with one more line in its {@code haproxy} section. */
+    ControllerConfig configWith(String haproxyKey, String services) {
+        String text = text(services).replace("  config:", "  " + haproxyKey + "\n  config:");
+        return ConfigReader.parse(folder.resolve("input.yaml"), text);
+    }
+
+    String text(String services) {
+        return """
+        agents: %s
+        wait: 2s
+        data_dir: data
+        listen: 127.0.0.1:%d
+        haproxy:
+          config: haproxy.cfg
+          socket: ha.sock
+          master_socket: master.sock
+          binary: %s
+        frontends:
+          entrance:
+            bind: 127.0.0.1:%d
+        services:
+        %s
+        """
+                .formatted(
+                        registry.uri(),
+                        status,
+                        RealHaproxy.binary(),
+                        services.contains("route:") ? frontend : entrance,
+                        services.indent(2));
+    }
+
+    String web(String more) {
+        return """
+        web:
+          bind: 127.0.0.1:%d
+          check: {path: /health}
+        %s
+        """
+                .formatted(frontend, more.indent(2));
+    }
+
+    /** Who serves in the running HAProxy, as {@code port}s. */
+    Set<Integer> serving(String backend) {
+        Set<Integer> ports = new TreeSet<>();
+        try (RuntimeApi.Session session =
+                new UnixRuntimeApi(folder.resolve("ha.sock"), Duration.ofSeconds(2)).connect()) {
+            for (Slot slot :
+                    Slot.parse(session.send("show servers state"))
+                            .getOrDefault(backend, List.of())) {
+                if (slot.isInService()) {
+                    ports.add(slot.endpoint().port());
+                }
+            }
+        } catch (IOException e) {
+            return Set.of(-1);
+        }
+        return ports;
+    }
+
+    void awaitServing(Integer... ports) {
+        await().atMost(15, SECONDS)
+                .pollInterval(Duration.ofMillis(10))
+                .untilAsserted(() -> assertThat(serving("web")).containsExactlyInAnyOrder(ports));
+    }
+
+    /** Returns the server of the backend {@code web} that has the port. */
+    Slot server(int port) throws IOException {
+        return find(
+                RealHaproxy.ask(folder.resolve("ha.sock"), "show servers state").orElse(""), port);
+    }
+
+    private static Slot find(String serverStates, int port) throws IOException {
+        return Slot.parse(serverStates).getOrDefault("web", List.of()).stream()
+                .filter(slot -> slot.endpoint().port() == port)
+                .findFirst()
+                .orElseThrow();
+    }
+
+    void awaitServer(int port, Predicate<Slot> condition) {
+        await().atMost(30, SECONDS).ignoreExceptions().until(() -> server(port), condition);
+    }
+
+    /** Waits for a server in the state file that haproxy.cfg refers to. */
+    void awaitSavedState(int port, Predicate<Slot> condition) {
+        await().atMost(30, SECONDS)
+                .ignoreExceptions()
+                .until(
+                        () -> {
+                            String name =
+                                    file().replaceFirst("(?s).*server-state-file (\\S+).*", "$1");
+                            return find(Files.readString(Path.of(name)), port);
+                        },
+                        condition);
+    }
+
+    /** Reloads HAProxy as an operator does, and waits until the new worker has taken over. */
+    void reload() throws IOException {
+        Set<Long> before = processes().workers();
+        master().reload();
+        await().atMost(15, SECONDS)
+                .until(() ->
+                        processes().workers().stream().noneMatch(before::contains) && loaded() > 0);
+    }
+
+    Socket connect() throws IOException {
+        var client = new Socket(InetAddress.getLoopbackAddress(), frontend);
+        client.setSoTimeout(30_000);
+        return client;
+    }
+
+    /** Sends a request on a keep-alive connection and returns the whole response. */
+    static String request(Socket client, String path, String headers) throws IOException {
+        String request = "GET " + path + " HTTP/1.1\r\nHost: x\r\n" + headers + "\r\n";
+        client.getOutputStream().write(request.getBytes(US_ASCII));
+        var head = new StringBuilder();
+        while (head.indexOf("\r\n\r\n") < 0) {
+            int next = client.getInputStream().read();
+            if (next < 0) {
+                return head + " (connection closed)";
+            }
+            head.append((char) next);
+        }
+        String length = head.toString().replaceFirst("(?is).*content-length: (\\d+).*", "$1");
+        byte[] body = client.getInputStream().readNBytes(Integer.parseInt(length));
+        return head + new String(body, US_ASCII);
+    }
+
+    String status() throws IOException {
+        Path file = folder.resolve("data/status.json");
+        return Files.exists(file) ? Files.readString(file) : "";
+    }
+
+    String file() throws IOException {
+        return Files.readString(folder.resolve("haproxy.cfg"));
+    }
+
+    long loaded() {
+        try (RuntimeApi.Session session =
+                new UnixRuntimeApi(folder.resolve("ha.sock"), Duration.ofSeconds(2)).connect()) {
+            return Engine.version(session);
+        } catch (IOException e) {
+            return -1;
+        }
+    }
+
+    MasterCli master() {
+        return new MasterCli(
+                new UnixRuntimeApi(folder.resolve("master.sock"), Duration.ofSeconds(2))::ask);
+    }
+
+    /** HAProxy's, as soon as its master answers. */
+    MasterCli.Processes processes() {
+        return await().ignoreExceptions()
+                .until(() -> master().look(), processes -> processes.pid() > 0);
+    }
+
+    long masterPid() {
+        try {
+            return master().look().pid();
+        } catch (IOException e) {
+            return 0;
+        }
+    }
+
+    CompletableFuture<String> askSlow() {
+        return CompletableFuture.supplyAsync(
+                () -> {
+                    try (var socket = new Socket(InetAddress.getLoopbackAddress(), frontend)) {
+                        socket.getOutputStream()
+                                .write(
+                                        "GET /slow HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
+                                                .getBytes(US_ASCII));
+                        return new String(socket.getInputStream().readAllBytes(), US_ASCII);
+                    } catch (IOException e) {
+                        return e.toString();
+                    }
+                },
+                task -> Thread.ofVirtual().start(task));
+    }
+
+    static String answer(int port, String host, String path) throws IOException {
+        try (var socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
+            socket.getOutputStream()
+                    .write(
+                            "GET %s HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n\r\n"
+                                    .formatted(path, host)
+                                    .getBytes(US_ASCII));
+            return new String(socket.getInputStream().readAllBytes(), US_ASCII).strip();
+        } catch (IOException e) {
+            return e.toString();
+        }
+    }
+
+    String page(String path) throws Exception {
+        try (HttpClient client = HttpClient.newHttpClient()) {
+            URI uri = URI.create("http://127.0.0.1:" + status + path);
+            HttpResponse<String> answer =
+                    client.send(
+                            HttpRequest.newBuilder(uri).build(),
+                            HttpResponse.BodyHandlers.ofString());
+            return answer.statusCode() + " " + answer.body();
+        }
+    }
+}

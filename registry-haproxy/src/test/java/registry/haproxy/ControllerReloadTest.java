@@ -1,0 +1,210 @@
+package registry.haproxy;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.FutureTask;
+import org.junit.jupiter.api.Test;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.runtime.HaproxyVersion;
+import registry.haproxy.runtime.Slot;
+
+/** Somebody reloads HAProxy. Connections that the worker before has are served as all others. */
+final class ControllerReloadTest extends ControllerFixture {
+    @Test
+    void idleClientsFindInstancesThatCameLater() throws Exception {
+        try (var one = new BackendServer("one");
+                var two = new BackendServer("two")) {
+            registry.put("web", "w1", "127.0.0.1", one.port());
+            start(web("frontend: [option forwardfor]"));
+            awaitServing(one.port());
+            List<Socket> clients = new ArrayList<>();
+            for (int number = 0; number < 10; number++) {
+                clients.add(new Socket(InetAddress.getLoopbackAddress(), frontend));
+                assertThat(request(clients.getLast(), "/", "")).endsWith("one");
+            }
+            reload();
+            registry.put("web", "w1", "127.0.0.1", two.port());
+            awaitServing(two.port());
+            // What has the old port now is no instance any more.
+            for (Socket client : clients) {
+                assertThat(request(client, "/", "")).startsWith("HTTP/1.1 200").endsWith("two");
+                client.close();
+            }
+        }
+    }
+
+    /** A client goes on with its server, and the rules of the section apply once. */
+    @Test
+    void aSectionWithACookieKeepsItsClients() throws Exception {
+        Files.writeString(
+                folder.resolve("t"),
+                """
+                defaults
+                    mode http
+                    timeout connect 5s
+                    timeout client 50s
+                    timeout server 50s
+                listen web
+                    bind 127.0.0.1:%d
+                    option idle-close-on-response
+                    cookie SRV insert indirect nocache dynamic
+                    dynamic-cookie-key change-me
+                    http-request deny if { fc_rcvd_proxy }
+                    http-response add-header X-Rule once
+                    @servers web
+                @frontends
+                """
+                        .formatted(frontend));
+        try (var one = new BackendServer("one");
+                var two = new BackendServer("two")) {
+            registry.put("web", "w1", "127.0.0.1", one.port());
+            registry.put("web", "w2", "127.0.0.1", two.port());
+            start(
+                    ConfigReader.parse(
+                            folder.resolve("input.yaml"),
+                            text("web: {}").replace("config:", "template: t\n  config:")));
+            awaitServing(one.port(), two.port());
+            List<Socket> clients = new ArrayList<>();
+            List<String> cookies = new ArrayList<>();
+            List<String> names = new ArrayList<>();
+            for (int number = 0; number < 6; number++) {
+                clients.add(new Socket(InetAddress.getLoopbackAddress(), frontend));
+                String answer = request(clients.getLast(), "/", "");
+                cookies.add(answer.replaceFirst("(?is).*set-cookie: (SRV=\\w+).*", "$1"));
+                names.add(answer.substring(answer.length() - 3));
+            }
+            reload();
+            awaitServing(one.port(), two.port());
+            for (int number = 0; number < 6; number++) {
+                String cookie = "Cookie: a=1; " + cookies.get(number) + "\r\n";
+                assertThat(request(clients.get(number), "/", cookie))
+                        .startsWith("HTTP/1.1 200")
+                        .containsOnlyOnce("once")
+                        .doesNotContainIgnoringCase("set-cookie")
+                        .endsWith(names.get(number));
+                clients.get(number).close();
+            }
+            assertThat(names).contains("one", "two");
+        }
+    }
+
+    @Test
+    void whatAFrozenServerHadIsServedByAnother() throws Exception {
+        try (var frozen = new ServerSocket(0, 100, InetAddress.getLoopbackAddress());
+                var one = new BackendServer("one")) {
+            registry.put("web", "w1", "127.0.0.1", frozen.getLocalPort());
+            start(web("").replace("/health", "/health, timeout: 1s, fall: 2"));
+            awaitServing(frozen.getLocalPort());
+            var answer = new FutureTask<>(() -> answer(frontend, "x", "/"));
+            Thread.startVirtualThread(answer);
+            frozen.accept();
+            registry.put("web", "w2", "127.0.0.1", one.port());
+            awaitSavedState(one.port(), Slot::isUp);
+            reload();
+            awaitServer(frozen.getLocalPort(), Slot::hasTimedOut);
+            registry.putWithCheck("web", "w1", frozen.getLocalPort(), "c", "critical");
+            // HAProxy 3 does not retry a request that was cut.
+            boolean retries =
+                    HaproxyVersion.ofProgram(RealHaproxy.binary())
+                            .orElseThrow()
+                            .toString()
+                            .startsWith("2.");
+            assertThat(answer.get(15, SECONDS)).endsWith(retries ? "one" : "");
+        }
+    }
+
+    /** Those of a former primary, and those that have had their time to drain. */
+    @Test
+    void connectionsToAnInstanceThatHasLeftEndAsWithoutAReload() throws Exception {
+        int draining = RealHaproxy.freePort();
+        try (var one = new BackendServer("one");
+                var two = new BackendServer("two")) {
+            for (String service : List.of("db", "drained")) {
+                registry.put(service, "d1", "127.0.0.1", one.port());
+                registry.put(service, "d2", "127.0.0.1", two.port());
+            }
+            start(
+                    """
+                    db:
+                      mode: tcp
+                      bind: 127.0.0.1:%d
+                      drain: 10m
+                      server_options: on-marked-down shutdown-sessions
+                    drained:
+                      mode: tcp
+                      bind: 127.0.0.1:%d
+                      drain: 1s
+                    """
+                            .formatted(frontend, draining));
+            await().atMost(15, SECONDS)
+                    .until(() -> serving("db").size() == 2 && serving("drained").size() == 2);
+            for (int port : List.of(frontend, draining)) {
+                List<Socket> clients = List.of(connect(port, "one"), connect(port, "two"));
+                reload();
+                registry.remove(port == frontend ? "db" : "drained", "d1");
+                assertThat(clients.getFirst().getInputStream().read()).isNegative();
+                assertThat(request(clients.getLast(), "/", "")).endsWith("two");
+            }
+        }
+    }
+
+    @Test
+    void restartClosesConnectionsOfOldWorkersToInstancesThatHaveLeft() throws Exception {
+        String service = "web: {mode: tcp, bind: '127.0.0.1:%d', drain: 1s}".formatted(frontend);
+        try (var one = new BackendServer("one");
+                var two = new BackendServer("two")) {
+            registry.put("web", "w1", "127.0.0.1", one.port());
+            registry.put("web", "w2", "127.0.0.1", two.port());
+            start(service.replace("1s", "10m"));
+            awaitServing(one.port(), two.port());
+            try (Socket left = connect(frontend, "one");
+                    Socket stays = connect(frontend, "two")) {
+                reload();
+                registry.remove("web", "w1");
+                await().atMost(15, SECONDS).until(() -> !file().contains(":" + one.port() + " "));
+                // After this reload, only the first worker knows the instance.
+                reload();
+                renderer.abandon();
+                start(service);
+                assertThat(left.getInputStream().read()).isNegative();
+                assertThat(request(stays, "/", "")).endsWith("two");
+            }
+        }
+    }
+
+    /** Red Hat's stock configuration has this line. */
+    @Test
+    void statsSocketWithoutAdminLevelDoesNotStopUpdates() throws Exception {
+        registry.put("web", "w1", "127.0.0.1", 20001);
+        start(
+                configWith(
+                        "global: [stats socket %s]".formatted(folder.resolve("ha.sock")), web("")));
+        awaitServing(20001);
+        reload();
+        registry.put("web", "w2", "127.0.0.1", 20002);
+        awaitServing(20001, 20002);
+        assertThat(status()).doesNotContain("Permission denied");
+        assertThat(RealHaproxy.ask(folder.resolve("ha.sock"), "show cli level"))
+                .hasValue("operator");
+    }
+
+    private static Socket connect(int port, String name) throws IOException {
+        while (true) {
+            var client = new Socket(InetAddress.getLoopbackAddress(), port);
+            client.setSoTimeout(15_000);
+            if (request(client, "/", "").endsWith(name)) {
+                return client;
+            }
+            client.close();
+        }
+    }
+}

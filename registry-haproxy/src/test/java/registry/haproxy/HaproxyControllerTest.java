@@ -1,0 +1,213 @@
+package registry.haproxy;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig;
+
+/** A companion follows the registry and says how it is. */
+final class HaproxyControllerTest extends ControllerFixture {
+    @Test
+    void followsWhatTheRegistrySays() throws IOException {
+        registry.put("web", "w1", "127.0.0.1", 20001);
+        registry.put("web", "w2", "", 20002);
+        start(web(""));
+        awaitServing(20001, 20002);
+        registry.put("web", "w3", "127.0.0.1", 20003);
+        awaitServing(20001, 20002, 20003);
+        registry.remove("web", "w1");
+        awaitServing(20002, 20003);
+        await().atMost(5, SECONDS)
+                .untilAsserted(() ->
+                        assertThat(file())
+                                .contains(":20002 id", ":20003 id")
+                                .doesNotContain("20001"));
+    }
+
+    @Test
+    void onlyOneCompanionPerFolder() throws Exception {
+        start(web(""));
+        assertThatThrownBy(() -> new HaproxyController(config(web("")), true, Redirect.DISCARD))
+                .hasMessageContaining("another registry-haproxy");
+    }
+
+    @Test
+    void routesChangeWithoutAReloadAndStandInTheFile() throws Exception {
+        try (var shop = new BackendServer("shop");
+                var blog = new BackendServer("blog")) {
+            registry.put("shop", "s", "127.0.0.1", shop.port());
+            registry.put("blog", "b", "127.0.0.1", blog.port());
+            start(routed("[shop.example.org]", "[/]", "[\"*.blog.example.org\"]", "[/]"));
+            await().atMost(15, SECONDS)
+                    .until(() -> answer("shop.example.org:80", "/x").endsWith("shop"));
+            await().atMost(5, SECONDS)
+                    .until(() -> answer("A.Blog.example.org", "/").endsWith("blog"));
+            assertThat(answer("other.example.org", "/")).startsWith("HTTP/1.1 404");
+            await().atMost(5, SECONDS).until(() -> masterPid() > 0);
+            long before = loaded();
+            renderer.replace(
+                    config(
+                            routed(
+                                    "[shop.example.org]",
+                                    "[/]",
+                                    "[shop.example.org, \"*\"]",
+                                    "[/blog]")));
+            await().atMost(5, SECONDS)
+                    .until(() -> answer("shop.example.org", "/blog").endsWith("blog"));
+            assertThat(answer("shop.example.org", "/blog/x?y=1")).endsWith("blog");
+            assertThat(answer("shop.example.org", "/blogs")).endsWith("shop");
+            assertThat(answer("a.blog.example.org", "/")).startsWith("HTTP/1.1 404");
+            assertThat(answer("a.blog.example.org", "/blog")).endsWith("blog");
+            renderer.replace(config(routed("[\"*\"]", "[/blog]", "[never.example.org]", "[/]")));
+            await().atMost(5, SECONDS).until(() -> answer("x", "/blog").endsWith("shop"));
+            assertThat(loaded()).isEqualTo(before);
+            Path routes = folder.resolve("data/routes-entrance.map");
+            await().atMost(5, SECONDS)
+                    .until(() ->
+                            Files.readString(routes)
+                                    .equals("*/blog/ shop\nnever.example.org/ blog\n"));
+            // Somebody else's entry goes, and a restart has what the file says.
+            RealHaproxy.ask(folder.resolve("ha.sock"), "add map " + routes + " evil/ blog");
+            await().atMost(5, SECONDS).until(() -> answer("evil", "/").startsWith("HTTP/1.1 404"));
+            assertThat(status()).contains("\"reloads\": 0");
+        }
+    }
+
+    private String routed(String shopHosts, String shopPaths, String blogHosts, String blogPaths) {
+        return """
+        shop:
+          route: {frontend: entrance, hosts: %s, paths: %s}
+        blog:
+          route: {frontend: entrance, hosts: %s, paths: %s}
+        """
+                .formatted(shopHosts, shopPaths, blogHosts, blogPaths);
+    }
+
+    private String answer(String host, String path) throws IOException {
+        return answer(frontend, host, path);
+    }
+
+    @Test
+    void metricsTellHowItIs() throws Exception {
+        registry.put("web", "w1", "127.0.0.1", 20001);
+        registry.put("web", "bad", "nowhere", 20001);
+        start(web(""));
+        awaitServing(20001);
+        await().atMost(10, SECONDS)
+                .until(() -> page("/metrics").contains("\nregistry_haproxy_in_sync 1\n"));
+        assertThat(page("/metrics"))
+                .startsWith("200 # HELP registry_haproxy_in_sync ")
+                .contains(
+                        "# TYPE registry_haproxy_reloads_total counter\n",
+                        "\nregistry_haproxy_service_instances{service=\"web\"} 1\n",
+                        "\nregistry_haproxy_service_skipped{service=\"web\"} 1\n",
+                        "\nregistry_haproxy_service_query_failed{service=\"web\"} 0\n");
+        assertThat(page("/health")).startsWith("404");
+        registry.stop();
+        await().atMost(10, SECONDS)
+                .until(() -> page("/metrics").contains("service_query_failed{service=\"web\"} 1"));
+        renderer.replace(config(web("backend: [\"unheard-of keyword\"]")));
+        await().atMost(10, SECONDS).until(() -> status().contains("unknown keyword"));
+        // A page that lets a name of its own point here.
+        try (var page = new Socket(InetAddress.getLoopbackAddress(), status)) {
+            String head = "GET /metrics HTTP/1.0\r\nHost: a.example\r\nAccept-Language: en\r\n\r\n";
+            page.getOutputStream().write(head.getBytes(US_ASCII));
+            assertThat(new String(page.getInputStream().readAllBytes(), US_ASCII))
+                    .startsWith("HTTP/1.1 403");
+        }
+    }
+
+    /**
+     * A new service is served within seconds, and no request for another fails, whatever names are
+     * registered with it.
+     */
+    @Test
+    void servicesWithATagPublishThemselves() throws Exception {
+        String rule =
+                """
+                publish:
+                  - {tag: public, frontend: entrance, host: "{name}.example.org", balance: leastconn}
+                """;
+        // One name is taken in HAProxy, by a section that somebody else has written.
+        String text =
+                text(web(""))
+                                .replace(
+                                        "  socket:",
+                                        "  defaults: ['backend entrance:taken']\n  socket:")
+                        + rule;
+        ControllerConfig config = ConfigReader.parse(folder.resolve("input.yaml"), text);
+        try (var web = new BackendServer("web");
+                var shop = new BackendServer("shop")) {
+            registry.put("web", "w", "127.0.0.1", web.port());
+            start(config);
+            awaitServing(web.port());
+            try (var load = new LoadClient(frontend, 100)) {
+                for (String name : List.of("taken", "shop", "x y\nlisten evil", "a.b", "%[src]")) {
+                    registry.put("shop", "s", "127.0.0.1", shop.port());
+                    registry.tag(name, "public");
+                }
+                registry.tag("hidden", "private");
+                await().atMost(15, SECONDS)
+                        .until(() -> answer(entrance, "shop.example.org", "/").endsWith("shop"));
+                await().atMost(10, SECONDS)
+                        .untilAsserted(() ->
+                                assertThat(status())
+                                        .contains(
+                                                "taken: haproxy -c: ",
+                                                "x y\\\\nlisten evil: a host can't",
+                                                "%[src]: a host can't"));
+                load.close();
+                assertThat(load.failures()).isEmpty();
+                // Of the worker that leaves.
+                assertThat(status()).doesNotContain(" is closed: ");
+            }
+            assertThat(answer(entrance, "hidden.example.org", "/")).startsWith("HTTP/1.1 404");
+            assertThat(renderer.report().hasNonNull("problem")).isFalse();
+            // Without a registry the next companion has the same services.
+            registry.stop();
+            renderer.close();
+            start(ConfigReader.parse(folder.resolve("input.yaml"), text.replace("listen:", "#")));
+            await().atMost(15, SECONDS)
+                    .until(() -> answer(entrance, "shop.example.org", "/").endsWith("shop"));
+        }
+    }
+
+    /**
+     * From a client without TLS to one proxy, from there verified to another, and to an instance.
+     */
+    @Test
+    void tlsOnBothSides() throws Exception {
+        TestCertificate.write(folder.resolve("both.pem"), folder.resolve("ca.pem"));
+        int inner = RealHaproxy.freePort();
+        try (var one = new BackendServer("one")) {
+            registry.put("inner", "i", "127.0.0.1", one.port());
+            registry.put("web", "w", "127.0.0.1", inner);
+            String services =
+                    """
+                    inner:
+                      bind: 127.0.0.1:%d
+                      tls: {certificate: both.pem}
+                    web:
+                      bind: 127.0.0.1:%d
+                      servers: dynamic
+                      server_tls: {ca: ca.pem, name: %s}
+                    """;
+            start(services.formatted(inner, frontend, "localhost"));
+            await().atMost(15, SECONDS).until(() -> answer("x", "/").endsWith("one"));
+            renderer.replace(config(services.formatted(inner, frontend, "other.example.org")));
+            await().atMost(10, SECONDS).until(() -> answer("x", "/").startsWith("HTTP/1.1 503"));
+        }
+    }
+}

@@ -1,0 +1,292 @@
+package registry.haproxy;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.reconcile.StatusBoard;
+import registry.haproxy.runtime.Slot;
+
+class HaproxyMainTest {
+    @TempDir private Path folder;
+    private final int frontend = RealHaproxy.freePort();
+    private final int other = RealHaproxy.freePort();
+    @AutoClose private StubRegistry registry;
+
+    @BeforeEach
+    void begin() throws IOException {
+        registry = new StubRegistry();
+        registry.put("web", "w1", "127.0.0.1", 20001);
+        write("");
+    }
+
+    private void write(String more) throws IOException {
+        Files.writeString(
+                folder.resolve("in.yaml"),
+                """
+                agents: %s
+                data_dir: data
+                haproxy: {config: haproxy.cfg, socket: ha.sock, master_socket: m.sock, binary: "%s"}
+                services:
+                  web: {bind: "127.0.0.1:%d"}
+                %s
+                """
+                        .formatted(registry.uri(), RealHaproxy.binary(), frontend, more));
+    }
+
+    private int execute(String command) {
+        return HaproxyMain.execute(command, "-config", folder.resolve("in.yaml").toString());
+    }
+
+    @Test
+    void exitCodesTellWhatKindOfTroubleItIs() throws IOException {
+        assertThat(execute("check")).isZero();
+        assertThat(HaproxyMain.execute("check", "-schema")).isZero();
+        assertThat(execute("dry-run")).isZero();
+        assertThat(execute("status")).isEqualTo(1);
+        assertThat(execute("nonsense")).isEqualTo(2);
+        assertThat(HaproxyMain.execute()).isEqualTo(2);
+        assertThat(HaproxyMain.execute("--help")).isZero();
+        assertThat(HaproxyMain.execute("run", "-config", "/nowhere")).isEqualTo(2);
+        write("  bad: {}");
+        assertThat(execute("run")).isEqualTo(2);
+        write("  bad: {bind: ':1', backend: [no such keyword]}");
+        assertThat(execute("check")).isEqualTo(2);
+    }
+
+    @Test
+    void aHaproxyThatIsNotOursYetIsBroughtInSync() throws Exception {
+        String before =
+                """
+                global
+                    stats socket %s mode 600 level admin expose-fd listeners
+                defaults
+                    timeout connect 1s
+                    timeout client 1s
+                    timeout server 1s
+                """
+                        .formatted(folder.resolve("ha.sock"));
+        Files.writeString(folder.resolve("haproxy.cfg"), before);
+        // Whoever checks the file has to ask HAProxy for this.
+        write(
+                "  site: {bind: '127.0.0.1:%d', frontend: 'http-after-response set-header X-Site \"${SITE}\"'}"
+                        .formatted(other));
+        var command =
+                new ProcessBuilder(
+                                RealHaproxy.binary(),
+                                "-W",
+                                "-S",
+                                folder.resolve("m.sock") + ",level,admin,mode,600",
+                                "-f",
+                                folder.resolve("haproxy.cfg").toString())
+                        .redirectErrorStream(true)
+                        .redirectOutput(Redirect.DISCARD);
+        command.environment().put("SITE", "north");
+        Process haproxy = command.start();
+        try {
+            await().atMost(10, SECONDS)
+                    .until(() ->
+                            RealHaproxy.ask(folder.resolve("m.sock"), "@1 show info")
+                                    .orElse("")
+                                    .contains("Pid: "));
+            try (var renderer =
+                    new HaproxyController(
+                            ConfigReader.read(folder.resolve("in.yaml")),
+                            false,
+                            Redirect.DISCARD)) {
+                renderer.start();
+                await().atMost(15, SECONDS).until(() -> RealHaproxy.isListening(frontend));
+                await().atMost(15, SECONDS).until(() -> execute("status") == 0);
+                assertThat(execute("check")).isZero();
+                assertThat(ControllerFixture.answer(other, "x", "/")).contains("x-site: north");
+            }
+            assertThat(folder.resolve("haproxy.cfg.orig")).hasContent(before);
+        } finally {
+            haproxy.destroy();
+            haproxy.waitFor();
+        }
+    }
+
+    private Process run(Path log) throws IOException {
+        return new ProcessBuilder(
+                        List.of(
+                                "sh",
+                                "-c",
+                                "trap '' HUP USR1; exec \"$@\"",
+                                "sh",
+                                System.getProperty("java.home") + "/bin/java",
+                                "-cp",
+                                System.getProperty("java.class.path"),
+                                "-XX:TieredStopAtLevel=1",
+                                // As bin/registry-haproxy does.
+                                "-XX:+UseSerialGC",
+                                "-Xms16m",
+                                "-XX:MaxNewSize=24m",
+                                "-Xmx64m",
+                                "-Djdk.net.hosts.file=" + folder.resolve("hosts"),
+                                HaproxyMain.class.getName(),
+                                "run",
+                                "-exec",
+                                "-config",
+                                folder.resolve("in.yaml").toString()))
+                .redirectErrorStream(true)
+                .redirectOutput(log.toFile())
+                .start();
+    }
+
+    /**
+     * Each backend has room for more instances than there are: HAProxy lists thousands of servers.
+     */
+    @Test
+    void threeHundredServicesOfTenInstancesFitIntoItsMemory() throws Exception {
+        Path log = folder.resolve("log");
+        var services = new StringBuilder("  web-0: {bind: '127.0.0.1:" + other + "'}\n");
+        for (int service = 0; service < 300; service++) {
+            services.append(
+                    "  s%d: {check: {type: none}, route: {frontend: all, hosts: [s%d]}}\n"
+                            .formatted(service, service));
+            for (int instance = 0; instance < 10; instance++) {
+                registry.put(
+                        "s" + service,
+                        "i" + instance,
+                        "10.0.%d.%d".formatted(service / 250, service % 250),
+                        1000 + instance);
+            }
+        }
+        write(services + "frontends: {all: {bind: '127.0.0.1:" + RealHaproxy.freePort() + "'}}");
+        Process companion = run(log);
+        try {
+            await().atMost(60, SECONDS)
+                    .untilAsserted(() ->
+                            assertThat(servers("s299"))
+                                    .as(Files.readString(log))
+                                    .contains("10.0.1.49 ", " 1009 "));
+            registry.put("s299", "i0", "10.9.9.9", 1000);
+            await().atMost(20, SECONDS)
+                    .untilAsserted(() ->
+                            assertThat(servers("s299"))
+                                    .as(Files.readString(log))
+                                    .contains("10.9.9.9 "));
+            assertThat(Files.readString(log)).doesNotContain("OutOfMemoryError");
+        } finally {
+            companion.destroy();
+        }
+        assertThat(companion.waitFor(20, SECONDS)).isTrue();
+    }
+
+    private String servers(String backend) {
+        return RealHaproxy.ask(folder.resolve("ha.sock"), "show servers state " + backend)
+                .orElse("");
+    }
+
+    /** As a process: signals are part of what it promises, also when its starter ignores them. */
+    @Test
+    void hangupReadsTheInputAgainAndTerminateEndsHaproxyToo() throws Exception {
+        Path log = folder.resolve("log");
+        Process companion = run(log);
+        try {
+            await().atMost(20, SECONDS).until(() -> RealHaproxy.isListening(frontend));
+            signal(companion, "USR1");
+            await().atMost(10, SECONDS).until(() -> Files.readString(log).contains("report: {"));
+            write("  bad: {}");
+            signal(companion, "HUP");
+            await().atMost(10, SECONDS)
+                    .until(() -> Files.readString(log).contains("services.bad.bind: missing"));
+            write("  other: {bind: '127.0.0.1:" + other + "'}");
+            signal(companion, "HUP");
+            await().atMost(20, SECONDS).until(() -> RealHaproxy.isListening(other));
+            assertThat(RealHaproxy.isListening(frontend)).isTrue();
+        } finally {
+            companion.destroy();
+        }
+        assertThat(companion.waitFor(20, SECONDS)).isTrue();
+        assertThat(companion.exitValue()).isZero();
+        assertThat(RealHaproxy.isListening(frontend)).isFalse();
+    }
+
+    private static void signal(Process companion, String name)
+            throws IOException, InterruptedException {
+        assertThat(
+                        new ProcessBuilder("kill", "-" + name, Long.toString(companion.pid()))
+                                .start()
+                                .waitFor())
+                .isZero();
+    }
+
+    @Test
+    void followsDnsRecordAndKeepsLastAddressWhenLookupFails() throws Exception {
+        Path log = folder.resolve("log");
+        Path hosts = Files.writeString(folder.resolve("hosts"), "127.0.0.5 db.example\n");
+        registry.putWith("db", "d1", 1, "\"Address\":\"db.example\",\"Meta\":{\"sql\":\"20005\"}");
+        write(
+                "  db: {bind: '127.0.0.1:%d', hostnames: true, resolve_interval: 100ms, port_from_meta: sql}"
+                        .formatted(other));
+        Process process = run(log);
+        try {
+            awaitOnlyServer("db", "127.0.0.5:20005");
+
+            Files.writeString(hosts, "::1 db.example\n127.0.0.6 db.example\n");
+            awaitOnlyServer("db", "127.0.0.6:20005");
+
+            Files.writeString(hosts, "");
+            await().atMost(30, SECONDS)
+                    .until(() -> Files.readString(log).contains("last_address=127.0.0.6"));
+            process.destroy();
+            assertThat(process.waitFor(20, SECONDS)).isTrue();
+
+            // The new port shows that the address is combined with a current response.
+            registry.putWith(
+                    "db", "d1", 1, "\"Address\":\"db.example\",\"Meta\":{\"sql\":\"20006\"}");
+            process = run(log);
+            awaitOnlyServer("db", "127.0.0.6:20006");
+        } finally {
+            process.destroy();
+            process.waitFor(20, SECONDS);
+        }
+    }
+
+    private void awaitOnlyServer(String backend, String endpoint) {
+        await().atMost(60, SECONDS)
+                .ignoreExceptions()
+                .untilAsserted(() ->
+                        assertThat(Slot.parse(servers(backend)).get(backend))
+                                .filteredOn(Slot::isInService)
+                                .extracting(slot -> slot.endpoint().toString())
+                                .containsExactly(endpoint));
+    }
+
+    @Test
+    void statusFailsWhenAllInstancesOfServiceAreSkipped() throws Exception {
+        registry.put("web", "w2", "web2.example", 20002);
+        try (var renderer =
+                new HaproxyController(
+                        ConfigReader.read(folder.resolve("in.yaml")), true, Redirect.DISCARD)) {
+            renderer.start();
+            await().atMost(30, SECONDS).until(() -> execute("status") == 0);
+
+            registry.remove("web", "w1");
+
+            await().atMost(30, SECONDS)
+                    .until(() ->
+                            StatusBoard.read(folder.resolve("data"))
+                                                    .at("/services/0/differences")
+                                                    .size()
+                                            == 1
+                                    && StatusBoard.read(folder.resolve("data"))
+                                                    .at("/services/0/instances")
+                                                    .asInt()
+                                            == 0);
+            assertThat(execute("status")).isEqualTo(1);
+        }
+    }
+}

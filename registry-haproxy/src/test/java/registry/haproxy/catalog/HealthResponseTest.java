@@ -1,0 +1,346 @@
+package registry.haproxy.catalog;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SplittableRandom;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import registry.haproxy.StubRegistry;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.reconcile.ConfigRenderer;
+
+class HealthResponseTest {
+
+    private static ControllerConfig config(String more) {
+        return ConfigReader.parse(
+                Path.of("/in.yaml"), "services:\n  web:\n    bind: :80\n" + more.indent(4));
+    }
+
+    private static HealthResponse parse(String more, String... entries) throws IOException {
+        ServiceConfig web = config(more).services().getFirst();
+        String body = "[" + String.join(",", entries) + "]";
+        return HealthResponse.of(
+                HealthResponse.entries(body.getBytes(StandardCharsets.UTF_8)),
+                web,
+                Map.of(
+                        "db.example",
+                        InetAddress.ofLiteral("10.0.0.7"),
+                        "any.example",
+                        InetAddress.ofLiteral("0.0.0.0")));
+    }
+
+    private static String entry(String id, String address, String port, String more) {
+        return "{\"Node\":{\"Node\":\"n1\",\"Address\":\"10.0.0.9\"},\"Service\":{\"ID\":"
+                + StubRegistry.json(id)
+                + ",\"Address\":"
+                + StubRegistry.json(address)
+                + ",\"Port\":"
+                + port
+                + more
+                + "}";
+    }
+
+    private static String plain(String id, String address, String port) {
+        return entry(id, address, port, "},\"Checks\":[]");
+    }
+
+    private static String checked(String id, String... checks) {
+        var list = new StringBuilder();
+        for (String check : checks) {
+            String[] parts = check.split("=");
+            list.append(list.isEmpty() ? "" : ",")
+                    .append("{\"CheckID\":\"" + parts[0] + "\",\"Status\":\"" + parts[1] + "\"}");
+        }
+        return entry(
+                id,
+                "10.0.0.1",
+                "80",
+                ",\"Weights\":{\"Passing\":7,\"Warning\":2}},\"Checks\":[" + list + "]");
+    }
+
+    @Test
+    void takesTheServiceAddressBeforeTheNodes() throws IOException {
+        HealthResponse answer = parse("", plain("a", "", "80"), plain("b", "::1", "81"));
+        assertThat(answer.members())
+                .extracting(m -> m.endpoint().toString())
+                .containsExactly("10.0.0.9:80", "[0:0:0:0:0:0:0:1]:81");
+        assertThat(answer.skipped()).isEmpty();
+    }
+
+    /** The catalogue has the port of Consul's servers for each other, not that of their API. */
+    @Test
+    void aPortOfTheInputReplacesTheRegisteredOne() throws IOException {
+        assertThat(parse("port: 8500", plain("a", "", "8300"), plain("b", "::1", "0")).members())
+                .extracting(m -> m.endpoint().toString())
+                .containsExactly("10.0.0.9:8500", "[0:0:0:0:0:0:0:1]:8500");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "10.0.0.1\nlisten x",
+                "10.0.0.1 check",
+                "10.0.0.1;",
+                "10.0.0.1#",
+                "'10.0.0.1'",
+                "10.0.0",
+                "10.0.0.256",
+                "010.0.0.1",
+                "1",
+                "0x7f.1",
+                "::1%eth0",
+                "[::1]",
+                "fe80::1%lo",
+                "localhost",
+                "a.b",
+                "0.0.0.0",
+                "::",
+                "224.0.0.1",
+                "ff02::1",
+                "10.0.0.1\u0000",
+                "１０.0.0.1",
+                " 10.0.0.1",
+                "unix@/tmp/x",
+                "abns@x",
+                "fd@3",
+                "$HOME",
+                "::ffff:0.0.0.0",
+                ":::",
+                "1::2::3"
+            })
+    void refusesWhatIsNoAddress(String address) throws IOException {
+        HealthResponse answer =
+                parse("", plain("bad", address, "80"), plain("good", "10.0.0.1", "80"));
+        assertThat(answer.members()).extracting(DesiredServer::name).containsExactly("n1/good");
+        assertThat(answer.skipped()).extracting(SkippedInstance::name).containsExactly("n1/bad");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "0",
+                "-1",
+                "65536",
+                "99999",
+                "4294967376",
+                "80.5",
+                "\"80\"",
+                "null",
+                "[]",
+                "1e3"
+            })
+    void refusesWhatIsNoPort(String port) throws IOException {
+        HealthResponse answer = parse("", plain("bad", "10.0.0.1", port));
+        assertThat(answer.members()).isEmpty();
+        assertThat(answer.skipped()).hasSize(1);
+    }
+
+    @Test
+    void theSameIdOnTwoNodesIsTwoInstancesAndTheSameEndpointOne() throws IOException {
+        HealthResponse answer =
+                parse(
+                        "",
+                        plain("a", "10.0.0.1", "80"),
+                        plain("a", "10.0.0.2", "80"),
+                        plain("b", "10.0.0.1", "80"));
+        assertThat(answer.members()).hasSize(2);
+        assertThat(answer.skipped())
+                .containsExactly(new SkippedInstance("n1/b", "same address and port as n1/a"));
+    }
+
+    @Test
+    void theMarkOfAnUnusedServerIsNobodysEndpoint() throws IOException {
+        assertThat(parse("", plain("a", "127.0.0.1", "1")).skipped()).hasSize(1);
+    }
+
+    @Test
+    void checksDecide() throws IOException {
+        String[] entries = {
+            checked("w", "c=warning"),
+            checked("c", "c=critical"),
+            checked("x", "c=passing", "d=odd")
+        };
+        assertThat(parse("", entries).members()).isEmpty();
+        HealthResponse warning = parse("health: warning", entries);
+        assertThat(warning.members())
+                .extracting(DesiredServer::name, DesiredServer::weight)
+                .containsExactly(org.assertj.core.groups.Tuple.tuple("n1/w", 2));
+        assertThat(parse("weights: equal", checked("p", "c=passing")).members())
+                .extracting(DesiredServer::weight)
+                .containsExactly(1);
+        assertThat(parse("", checked("p", "c=passing")).members())
+                .extracting(DesiredServer::weight)
+                .containsExactly(7);
+    }
+
+    @Test
+    void maintenanceDrains() throws IOException {
+        HealthResponse answer =
+                parse(
+                        "",
+                        checked("m", "_service_maintenance:m=critical"),
+                        checked("n", "_node_maintenance=critical", "c=critical"));
+        assertThat(answer.members())
+                .extracting(DesiredServer::name, DesiredServer::draining)
+                .containsExactly(org.assertj.core.groups.Tuple.tuple("n1/m", true));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "{}", "null", "7", "[", "<html>", "\"x\""})
+    void anAnswerThatIsNoListIsNoAnswer(String body) {
+        assertThatThrownBy(() -> HealthResponse.entries(body.getBytes(StandardCharsets.UTF_8)))
+                .isInstanceOf(IOException.class);
+    }
+
+    /**
+     * Whatever is registered, the file has the lines that it should have, and nothing of what was
+     * registered but numbers.
+     */
+    @Test
+    void generatedRegistrationsNeverReachTheFileAsText() throws IOException {
+        long seed = Long.getLong("registry.seed", 1);
+        var random = new SplittableRandom(seed);
+        var renderer = new ConfigRenderer(config(""));
+        long lines = renderer.render(1, Map.of("web", List.of(Optional.empty()))).lines().count();
+        Pattern server =
+                Pattern.compile(
+                        " {4}server srv1 ([0-9.]+|\\[[0-9a-f:]+\\]):[0-9]+ id 1 weight [0-9]+"
+                                + " check inter 500ms fastinter 100ms fall 5 rise 2");
+        String[] pieces = {
+            "10.0.0.1",
+            "::1",
+            "\n",
+            "\r",
+            ";",
+            " ",
+            "#",
+            "\"",
+            "'",
+            "\\",
+            "$",
+            "server",
+            "disabled",
+            ":",
+            "80",
+            "\u0000",
+            "é",
+            "[",
+            "]",
+            "%",
+            "listen x",
+            "."
+        };
+        for (int round = 0; round < 2000; round++) {
+            var text = new StringBuilder();
+            for (int piece = random.nextInt(1, 5); piece > 0; piece--) {
+                text.append(pieces[random.nextInt(pieces.length)]);
+            }
+            String port =
+                    Long.toString(random.nextInt(4) == 0 ? random.nextLong(-70000, 140000) : 80);
+            HealthResponse answer = parse("", plain(text.toString(), text.toString(), port));
+            assertThat(answer.members().size() + answer.skipped().size())
+                    .as("seed %d: %s", seed, text)
+                    .isEqualTo(1);
+            for (DesiredServer desiredServer : answer.members()) {
+                String file =
+                        renderer.render(1, Map.of("web", List.of(Optional.of(desiredServer))));
+                assertThat(file.lines().count()).isEqualTo(lines);
+                assertThat(file.lines().filter(line -> line.startsWith("    server srv")))
+                        .as("seed %d", seed)
+                        .allMatch(server.asMatchPredicate());
+            }
+        }
+    }
+
+    @Test
+    void usesHostnamesOnlyWhenEnabledAndResolved() throws IOException {
+        String[] entries = {
+            plain("a", "db.example", "80"),
+            plain("b", "unknown.example", "80"),
+            plain("c", "any.example", "80"),
+            plain("d", "0x7f.1", "80"),
+            plain("e", "db.example\nlisten x", "80")
+        };
+        assertThat(parse("", entries).members()).isEmpty();
+        assertThat(parse("", entries).skipped().getFirst().why()).contains("hostnames: true");
+
+        HealthResponse answer = parse("hostnames: true", entries);
+        assertThat(answer.members())
+                .extracting(member -> member.endpoint().toString())
+                .containsExactly("10.0.0.7:80");
+        assertThat(answer.skipped())
+                .extracting(SkippedInstance::why)
+                .containsExactly(
+                        "host name \"unknown.example\" has not been resolved",
+                        "address 0.0.0.0 is not that of one host",
+                        "address \"0x7f.1\" is not an IP address or a host name",
+                        "address \"db.example\\nlisten x\" is not an IP address or a host name");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "0", "65536", "080", "+80", "80 check", "80\n", "٨٠", "http"})
+    void skipsInstanceWithInvalidMetaPort(String port) throws IOException {
+        String meta = ",\"Meta\":{\"admin\":%s}},\"Checks\":[]";
+        HealthResponse answer =
+                parse(
+                        "port_from_meta: admin",
+                        entry("bad", "10.0.0.1", "80", meta.formatted(StubRegistry.json(port))),
+                        plain("missing", "10.0.0.2", "80"),
+                        entry("good", "10.0.0.3", "0", meta.formatted("\"9090\"")));
+        assertThat(answer.members())
+                .extracting(member -> member.endpoint().toString())
+                .containsExactly("10.0.0.3:9090");
+        assertThat(answer.skipped())
+                .extracting(SkippedInstance::name)
+                .containsExactly("n1/bad", "n1/missing");
+    }
+
+    @Test
+    void doesNotReportInstancesThatAreNotSelected() throws IOException {
+        String selection = "meta: {role: admin}\nport_from_meta: admin";
+        assertThat(parse(selection, plain("a", "10.0.0.1", "80")).skipped()).isEmpty();
+    }
+
+    private static String candidate(String id, String address, int passingIndex, int modifyIndex) {
+        String more = ",\"ModifyIndex\":%d},\"Checks\":[],\"PassingIndex\":%d";
+        return entry(id, address, "80", more.formatted(modifyIndex, passingIndex));
+    }
+
+    @Test
+    void choosesWriterThatHasBeenEligibleLongest() throws IOException {
+        String[] entries = {
+            candidate("invalid", "0.0.0.0", 1, 1),
+            candidate("recovered", "10.0.0.1", 9, 2),
+            candidate("retagged", "10.0.0.2", 3, 8),
+            candidate("steady", "10.0.0.3", 4, 4)
+        };
+        assertThat(parse("single_writer: true", entries).members())
+                .extracting(DesiredServer::name)
+                .containsExactly("n1/retagged");
+        assertThat(parse("single_writer: true\ntags: [rw]", entries).members())
+                .extracting(DesiredServer::name)
+                .containsExactly("n1/steady");
+    }
+
+    @Test
+    void choosesNoOtherWriterWhenItsNameDoesNotResolve() throws IOException {
+        HealthResponse answer =
+                parse(
+                        "single_writer: true\nhostnames: true",
+                        candidate("writer", "unknown.example", 1, 1),
+                        candidate("standby", "10.0.0.1", 2, 2));
+        assertThat(answer.members()).isEmpty();
+    }
+}

@@ -1,0 +1,221 @@
+package registry.haproxy.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.net.URI;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.haproxy.config.ControllerConfig.CheckType;
+import registry.haproxy.config.ControllerConfig.Mode;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
+
+class ConfigReaderTest {
+    private static final Path YAML = Path.of("/etc/in.yaml");
+
+    @Test
+    void theExampleOfTheDistributionIsRight() {
+        ControllerConfig config =
+                ConfigReader.read(Path.of("src/main/dist/etc/registry-haproxy.yaml"));
+        assertThat(config.services()).hasSize(1);
+        assertThat(config.haproxy().global()).contains("user haproxy");
+    }
+
+    @Test
+    void defaultsAreThoseOfTheDocumentation() {
+        ControllerConfig config = ConfigReader.parse(YAML, "services:\n  web:\n    bind: :80\n");
+        assertThat(config.agents()).containsExactly(URI.create("http://127.0.0.1:8500"));
+        assertThat(config.waitTime()).isEqualTo(Duration.ofSeconds(30));
+        assertThat(config.haproxy().config()).isEqualTo(Path.of("/etc/haproxy/haproxy.cfg"));
+        assertThat(config.haproxy().masterSocket()).isNull();
+        ServiceConfig web = config.services().getFirst();
+        assertThat(web.service()).isEqualTo("web");
+        assertThat(web.mode()).isEqualTo(Mode.HTTP);
+        assertThat(web.check().type()).isEqualTo(CheckType.TCP);
+        assertThat(web.check().expect()).isEqualTo("200-499");
+        assertThat(web.onEmpty()).isEqualTo(Duration.ofDays(36_500));
+        assertThat(web.drain()).isEqualTo(Duration.ofSeconds(30));
+        assertThat(web.weights()).isEqualTo("registration");
+    }
+
+    @Test
+    void jsonSaysTheSame() {
+        String json =
+                """
+                {"agents": ["http://a:1", "http://b:2/"],
+                 "services": {"db": {"service": "postgres", "tags": ["primary"], "mode": "tcp", "bind": [":5432", "[::1]:5432"],
+                   "slots": 4, "on_empty": {"after": "5s"}, "check": {"rise": 3}, "health": "warning"}}}
+                """;
+        ControllerConfig config = ConfigReader.parse(Path.of("/etc/in.json"), json);
+        assertThat(config.agents())
+                .containsExactly(URI.create("http://a:1"), URI.create("http://b:2"));
+        ServiceConfig db = config.services().getFirst();
+        assertThat(db.check().type()).isEqualTo(CheckType.TCP);
+        assertThat(db.onEmpty()).isEqualTo(Duration.ofSeconds(5));
+        assertThat(db.bind()).containsExactly(":5432", "[::1]:5432");
+        assertThat(db.health()).isEqualTo("warning");
+    }
+
+    @Test
+    void thereIsOneDocument() {
+        assertThatThrownBy(() -> ConfigReader.parse(YAML, "services: {}\n---\nservices: {}\n"))
+                .hasMessage("/etc/in.yaml:3: a second document, expected one");
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    services: {web: {bind: ':80', slotz: 3}}       | /etc/in.yaml:1: services.web.slotz: unknown key, known are
+                    services: {web: {bind: ':80', slots: many}}    | services.web.slots: expected a number from 1 to 4096, found "many"
+                    services: {web: {bind: ':80', slots: 0}}       | services.web.slots: expected a number from 1 to 4096, found 0
+                    services: {web: {bind: ':80', drain: 30}}      | services.web.drain: expected a duration like "10s", from 0s to 576h, found 30
+                    services: {web: {bind: ':80', drain: 5x}}      | services.web.drain: expected a duration like "10s", from 0s to 576h, found "5x"
+                    services: {web: {bind: ':80', mode: udp}}      | services.web.mode: expected one of http, tcp, found "udp"
+                    services: {web: {bind: 80}}                    | services.web.bind: expected an address like "127.0.0.1:9000" or ":80", found 80
+                    services: {web: {bind: 'x y'}}                 | services.web.bind: expected an address like "127.0.0.1:9000" or ":80", found "x y"
+                    services: {web: {}}                            | services.web.bind: missing
+                    services: {web: 7}                             | services.web: expected a mapping, found 7
+                    services: {'a b': {bind: ':80'}}               | services.a b: expected a word of letters, digits, ".", "_" and "-", found "a b"
+                    services: {web: {bind: ':80', on_empty: {}}}   | services.web.on_empty.after: missing
+                    services: {web: {bind: ':80', on_empty: never}} | services.web.on_empty: expected keep, drop or {after: 30s}, found "never"
+                    services: {web: {bind: ':80', check: {path: "/ b"}}} | services.web.check.path: expected a path of a URL, found "/ b"
+                    services: {web: {bind: ':80', server_options: enabled}} | services.web.server_options: expected one line without id, weight, disabled, enabled
+                    services: {web: {bind: ':80'}, b: {bind: ':80'}} | services.b: bind ":80" is that of services.web already
+                    services: {web: {bind: ':80'}, web: {bind: ':81'}} | Duplicate field 'web'
+                    services: {web: &a {bind: ':80'}, b: *a}       | aliases are not understood here
+                    services: {web: {route: {}}}                   | services.web.route.frontend: missing
+                    services: {web: {route: {frontend: x}}}        | services.web.route.frontend: "x" is not under frontends
+                    services: {web: {mode: tcp, route: {frontend: x}}} | services.web.route: only a service with mode http
+                    services: {web: {bind: ':80', tls: {}}}        | services.web.tls.certificate: missing
+                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f}]} | publish[0].host: missing: where each is found
+                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: a.org}]} | publish[0].host: expected a host like "{name}.example.org", found "a.org"
+                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', slots: 0}]} | publish[0].slots: expected a number from 1 to 4096, found 0
+                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: g, host: '{name}.org'}]} | publish[0].frontend: "g" is not under frontends
+                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', bind: ':1'}]} | publish[0].bind: unknown key, known are backend, backup, balance, check
+                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org'}, {tag: t, frontend: f, host: '{name}.com'}]} | publish[1]: tag for f "t" is that of publish[0] already
+                    services: {web: {bind: ':80', filter: ''}}     | services.web.filter: expected a filter like '"canary" not in Service.Tags', found ""
+                    services: {a: {bind: ':80', backup: b}, b: {backup: c}, c: {backup: b}} | services.a.backup: leads into a circle with
+                    services: {a: {bind: ':80', backup: a}}        | services.a.backup: leads into a circle with a
+                    services: {web: {bind: ':80', meta: {a: 1}}}   | services.web.meta.a: expected a text without control characters, found 1
+                    services: {web: {bind: ':80', route: {frontend: f, hosts: 'a b'}}} | services.web.route.hosts: expected a host like "a.example.org" or "*.example.org", found "a b"
+                    services: {web: {bind: ':80', route: {frontend: f, paths: '/a;b'}}} | services.web.route.paths: expected a path like "/shop", found "/a;b"
+                    {frontends: {f: {}}, services: {f: {bind: ':80'}}} | frontends.f.bind: missing
+                    {frontends: {f: {bind: ':80'}}, services: {f: {bind: ':81'}}} | services.f: has a bind, and the name of a frontend
+                    {frontends: {f: {bind: ':80', default: x}}, services: {w: {bind: ':81'}}} | frontends.f.default: "x" is not a service
+                    {frontends: {f: {bind: ':80'}}, services: {w: {bind: ':80'}}} | services.w: bind ":80" is that of frontends.f already
+                    {frontends: {f: {bind: ':80'}}, services: {a: {route: {frontend: f}}, b: {route: {frontend: f}}}} | services.b: route of f "*/" is that of services.a already
+                    services: {web: {bind: ':80', hostnames: yes please}} | services.web.hostnames: expected true or false, found "yes please"
+                    services: {web: {bind: ':80', split: [{tags: a}]}} | services.web.split[0].percent: missing
+                    services: {web: {bind: ':80', split: [{percent: 5}]}} | services.web.split[0]: expected tags, meta or node_meta
+                    services: {web: {bind: ':80', split: [{tags: a, percent: 60}, {tags: b, percent: 41}]}} | services.web.split: the percentages add up to 101, expected at most 100
+                    services: {web: {bind: ':80', split: [{tags: a, percent: 1}, {tags: [b, a], percent: 1}]}} | services.web.split[1]: has no effect, because an earlier subset
+                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', split: [{percent: 5}]}]} | publish[0].split[0]: expected tags
+                    listen: 127.0.0.1                              | listen: expected an address and port like "127.0.0.1:9199", found "127.0.0.1"
+                    {haproxy: {template: nowhere}, services: {web: {bind: ':80'}}} | haproxy.template: cannot be read
+                    services: {}                                   | services: expected at least one service, or publish
+                    agents: []                                     | agents: expected an address like "http://127.0.0.1:8500", found nothing
+                    agents: ftp://x                                | agents: expected an address like "http://127.0.0.1:8500", found "ftp://x"
+                    servces: {}                                    | servces: unknown key
+                    haproxy: {socket: 'a,b'}                       | haproxy.socket: expected a path of letters, digits and "_./-" with at most 90 characters, found "a,b"
+                    [1]                                            | expected the input of registry-haproxy, a mapping, found a list
+                    services: {web: {bind: ':80'                   | /etc/in.yaml:
+                    """)
+    void refusesWithFileLineAndPath(String text, String problem) {
+        assertThatThrownBy(() -> ConfigReader.parse(YAML, text))
+                .isInstanceOf(InvalidConfigException.class)
+                .hasMessageContaining(problem)
+                .hasMessageContaining("/etc/in.yaml:1");
+    }
+
+    @Test
+    void namesAllMistakesWithTheirLines() {
+        String text =
+                """
+                services:
+                  web:
+                    bind: ":80"
+                    slots: 5000
+                    frontend:
+                      - fine
+                      - "line\\nbreak"
+                  db:
+                    mode: udp
+                    check:
+                      path: x
+                """;
+        assertThatThrownBy(() -> ConfigReader.parse(YAML, text))
+                .hasMessageContaining("/etc/in.yaml:4: services.web.slots: expected a number")
+                .hasMessageContaining(
+                        "/etc/in.yaml:7: services.web.frontend[1]: expected one line, found \"line\\nbreak\"")
+                .hasMessageContaining("/etc/in.yaml:9: services.db.mode")
+                .hasMessageContaining("/etc/in.yaml:11: services.db.check.path");
+    }
+
+    @Test
+    void aFileThatIsNotThereIsAMistakeToo() {
+        assertThatThrownBy(() -> ConfigReader.read(Path.of("/nowhere/in.yaml")))
+                .hasMessageContaining("/nowhere/in.yaml: there is no such file");
+    }
+
+    /** Each key of the schema has its place in the records, and the other way round. */
+    @Test
+    void everyKeyIsRead() {
+        String text =
+                """
+                agents: ["unix:///run/a.sock", "https://a"]
+                agents_tls: {ca: ca.pem, certificate: a.pem, key: a.key, name: a, verify: required}
+                token: t
+                wait: 5s
+                data_dir: d
+                listen: "[::1]:1"
+                haproxy: {config: c, socket: s, master_socket: m, state_file: f, binary: b, max_connections: 10, timeout: {connect: 1s, client: 2s, server: 3s}, stats_page: "http://l/", global: g, defaults: d}
+                frontends: {f: {bind: ":1", tls: {certificate: f.pem, client_ca: ca.pem, alpn: h2}, default: w, frontend: x}}
+                publish: [{tag: t, frontend: f, host: "{name}.org"}]
+                services:
+                  w:
+                    service: s
+                    tags: t
+                    node_meta: {a: b}
+                    meta: {c: d}
+                    filter: e is empty
+                    datacenter: dc2
+                    backup: dc3
+                    port: 8080
+                    hostnames: true
+                    resolve_interval: 1s
+                    split: [{percent: 5, tags: t, meta: {a: b}, node_meta: {c: d}}]
+                    mode: http
+                    bind: ":2"
+                    tls: {certificate: c.pem, client_ca: ca.pem, alpn: h2, options: o}
+                    route: {frontend: f, hosts: A.example.org, paths: /p}
+                    balance: random
+                    servers: slots
+                    single_writer: false
+                    slots: 3
+                    health: warning
+                    weights: equal
+                    drain: 1s
+                    on_empty: drop
+                    check: {type: http, method: HEAD, path: /x, host: h, expect: "200", interval: 1s, fast_interval: 1s, timeout: 1s, fall: 3, rise: 3}
+                    server_tls: {verify: required, ca: /c.pem, name: n, certificate: x.pem}
+                    server_options: maxconn 1
+                    frontend: x
+                    backend: y
+                """;
+        ControllerConfig config = ConfigReader.parse(YAML, text);
+        // What the backup adds has no entrance.
+        String read = config.toString().replace(config.services().getLast().toString(), "");
+        assertThat(
+                        read.replaceAll("(template|portFromMeta)=null, ", "")
+                                .replace("unpublishedServices=[]", ""))
+                .contains("certificate=/etc/c.pem", "ca=/c.pem", "listen=[::1]")
+                .doesNotContain("=null,", "=[]", "={}", "=,");
+        assertThat(config.services().getFirst().routes().getFirst().keys())
+                .containsExactly("a.example.org/p/");
+    }
+}

@@ -1,0 +1,43 @@
+package registry.rpc;
+
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The request ID of the write that the current thread handles. Commands that an endpoint proposes
+ * get it without passing it through every method. An endpoint that proposes several commands for
+ * one write proposes them in the same order each time.
+ */
+public final class WriteContext {
+    private static final ScopedValue<WriteContext> NOW = ScopedValue.newInstance();
+
+    private final RequestId id;
+    private int parts;
+
+    private WriteContext(RequestId id) {
+        this.id = id;
+    }
+
+    /** Does the work of the write {@code id}. */
+    public static <T, X extends Throwable> T as(
+            @Nullable RequestId id, ScopedValue.CallableOp<? extends T, X> work) throws X {
+        return id == null ? work.call() : ScopedValue.where(NOW, new WriteContext(id)).call(work);
+    }
+
+    /** The write that is worked on; null outside of {@link #as}. */
+    public static @Nullable RequestId id() {
+        return NOW.isBound() ? NOW.get().id : null;
+    }
+
+    /** Returns the current write's ID if it is a retry that has not proposed any command. */
+    public static Optional<RequestId> unloggedRetry() {
+        return NOW.isBound() && NOW.get().id.isRetry() && NOW.get().parts == 0
+                ? Optional.of(NOW.get().id)
+                : Optional.empty();
+    }
+
+    /** Returns the position of the next command within the current write, starting at 0. */
+    public static int nextPart() {
+        return NOW.get().parts++;
+    }
+}

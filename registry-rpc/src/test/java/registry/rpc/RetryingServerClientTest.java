@@ -1,0 +1,106 @@
+package registry.rpc;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+import registry.api.ApiException;
+import registry.api.ApiException.Kind;
+import registry.api.json.Json;
+
+/** Two servers that fail as they are told. */
+class RetryingServerClientTest {
+    private static final String METHOD = "Test.Apply";
+    private static final ApiResponse REPLY = ApiResponse.json(new byte[0]).withIndex(1);
+
+    private final List<@Nullable RequestId> sent = new CopyOnWriteArrayList<>();
+    private final Server first = new Server("first");
+    private final Server second = new Server("second");
+    private boolean severalCanApply = true;
+
+    @AutoClose
+    private final RetryingServerClient router =
+            new RetryingServerClient() {
+                @Override
+                protected RpcTarget pick(boolean stale, @Nullable RpcTarget failed) {
+                    return failed == first ? second : first;
+                }
+
+                @Override
+                protected long checkServers(boolean quiet) {
+                    throw new UnsupportedOperationException();
+                }
+
+                @Override
+                protected ApiException noServer() {
+                    return ApiException.noLeader();
+                }
+
+                @Override
+                protected int patienceMillis() {
+                    return 1_000;
+                }
+
+                @Override
+                protected boolean needsWriteIds() {
+                    return severalCanApply;
+                }
+            };
+
+    private final class Server implements RpcTarget {
+        final String name;
+        final List<Kind> failures = new ArrayList<>();
+
+        Server(String name) {
+            this.name = name;
+        }
+
+        @Override
+        public ApiResponse ask(ServerRequest request, RetryState attempts) {
+            if (request.isWrite()) {
+                sent.add(attempts.id());
+            }
+            if (!failures.isEmpty()) {
+                throw new ApiException(failures.removeFirst(), name);
+            }
+            return request.isWrite() ? ApiResponse.json(Json.write(name)) : REPLY;
+        }
+    }
+
+    @Test
+    void aWriteInDoubtIsSentToAnotherServerUnderTheSameId() {
+        first.failures.add(Kind.UNKNOWN);
+        assertThat(router.write(METHOD, "x").body()).isEqualTo(Json.write("second"));
+        assertThat(sent).hasSize(2).doesNotContainNull();
+        assertThat(sent.get(1)).isEqualTo(sent.get(0).asRetry());
+        router.write(METHOD, "y");
+        assertThat(Objects.requireNonNull(sent.get(2)).number())
+                .isGreaterThan(Objects.requireNonNull(sent.get(1)).number());
+    }
+
+    @Test
+    void aWriteWithoutAnIdIsSentOnceWhenItMayHaveBeenApplied() {
+        severalCanApply = false;
+        first.failures.addAll(List.of(Kind.NO_LEADER, Kind.UNKNOWN));
+        second.failures.add(Kind.UNKNOWN);
+        assertThatThrownBy(() -> router.write(METHOD, "x")).hasMessage("second");
+        assertThat(sent).hasSize(2).containsOnlyNulls();
+    }
+
+    @Test
+    void aReadIsAskedElsewhereWhenTheServerHasNoLeader() throws InterruptedException {
+        first.failures.add(Kind.NO_LEADER);
+        ServerRequest read = ServerRequest.now("Test.Read", "x", Map.of());
+        assertThat(router.read(read)).isEqualTo(REPLY);
+        first.failures.add(Kind.REFUSED);
+        assertThatThrownBy(() -> router.read(read)).hasMessage("first");
+        assertThat(router.pendingCalls()).isZero();
+    }
+}

@@ -1,0 +1,346 @@
+package registry.server.acl;
+
+import static java.util.Objects.requireNonNullElse;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.format.DateTimeParseException;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.UUID;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import registry.api.AclGrants;
+import registry.api.AclPolicy;
+import registry.api.AclRole;
+import registry.api.AclToken;
+import registry.api.ApiException;
+import registry.api.compat.RequestBodyDecoder;
+import registry.api.json.GoDuration;
+import registry.api.json.Json;
+import registry.rpc.ServerRequest;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.Rule;
+import registry.server.state.Keys;
+import registry.server.state.State;
+
+/**
+ * What requests want to create, change and delete of tokens, policies and roles. Each request is
+ * read first; then its command is made, but only for those who may. Source: Consul 1.9.8
+ */
+public final class AclRequestParser {
+    private static final String RESERVED = "00000000-0000-0000-0000-0000000000";
+    private static final Duration SHORTEST = Duration.ofMinutes(1);
+    private static final Duration LONGEST = Duration.ofHours(24);
+    private static final Map<String, String> BUILTIN =
+            Map.of(
+                    AclTables.MANAGEMENT,
+                    "global-management",
+                    AclTables.READ_ONLY.id(),
+                    AclTables.READ_ONLY.name());
+
+    private static final Pattern POLICY_NAME =
+            Pattern.compile("(?=.{1,128}$)[A-Za-z0-9\\-_]+/?[A-Za-z0-9\\-_]*");
+    private static final Pattern ROLE_NAME = Pattern.compile("[A-Za-z0-9\\-_]{1,256}");
+
+    private AclRequestParser() {}
+
+    private static <T> T body(
+            ServerRequest request, String kind, Function<RequestBodyDecoder, T> reader) {
+        try {
+            return RequestBodyDecoder.readOptional(request.body(), reader);
+        } catch (ApiException e) {
+            throw new ApiException(
+                    e.kind(),
+                    e.text()
+                            .replaceFirst(
+                                    "^Request decode failed",
+                                    "Bad request: " + kind + " decoding failed"),
+                    e);
+        }
+    }
+
+    /** What the body names must be what the path names. */
+    private static void requireSame(ServerRequest request, String inBody, String kind) {
+        if (!inBody.isEmpty() && !inBody.equalsIgnoreCase(request.name())) {
+            throw ApiException.badRequest(
+                    request.name().isEmpty()
+                            ? "Bad request: Cannot specify the ID when creating a new "
+                                    + kind.toLowerCase(Locale.ROOT)
+                            : "Bad request: " + kind + " ID in URL and payload do not match");
+        }
+    }
+
+    /** A new token that may do everything. */
+    private static AclToken management(String secret, String description) {
+        var all = new AclGrants.Link(AclTables.MANAGEMENT, "");
+        var grants = new AclGrants(List.of(all), List.of(), List.of(), List.of());
+        String now = Instant.now().toString();
+        return AclTables.newToken(UUID.randomUUID().toString(), secret, description, grants, now);
+    }
+
+    /**
+     * Creates what always exists, and the configured management token.
+     *
+     * @param secret of that token; empty for none
+     */
+    public static AclOp begin(String secret) {
+        return new AclOp.Initialize(
+                Instant.now().toString(),
+                secret.isEmpty() ? null : management(secret, "Initial Management Token"));
+    }
+
+    /**
+     * Creates the first management token.
+     *
+     * @param resetFile allows another bootstrap to whoever can write it on the leader
+     */
+    static AclOp.Bootstrap bootstrap(ServerRequest request, Path resetFile) {
+        String chosen = body(request, "Bootstrap", body -> body.text("BootstrapSecret"));
+        String secret = newId(chosen, "SecretID");
+        try {
+            return new AclOp.Bootstrap(
+                    management(secret, "Bootstrap Token (Global Management)"),
+                    Files.exists(resetFile)
+                            ? Long.parseLong(Files.readString(resetFile).strip())
+                            : 0);
+        } catch (IOException | NumberFormatException e) {
+            throw ApiException.refused(
+                    "%s must contain the reset index and nothing else: %s", resetFile, e);
+        }
+    }
+
+    /**
+     * The body of a request for a token.
+     *
+     * @param lifetime zero for what the token says
+     */
+    private record Wanted(AclToken token, Duration lifetime) {}
+
+    private static Wanted token(ServerRequest request) {
+        return body(
+                request,
+                "Token",
+                body -> {
+                    Duration lifetime = body.optional("ExpirationTTL", Duration.class);
+                    if (!body.text("Rules").isEmpty()) {
+                        throw ApiException.refused("Rules cannot be specified for this token");
+                    }
+                    if (!body.text("AuthMethod").isEmpty()) {
+                        throw ApiException.refused(
+                                "AuthMethod field is disallowed outside of Login");
+                    }
+                    AclToken token = AclObjects.withoutIndex(body.record(AclToken.class));
+                    body.ignore("ID", "Legacy");
+                    return new Wanted(token, requireNonNullElse(lifetime, Duration.ZERO));
+                });
+    }
+
+    static Supplier<AclOp> createToken(State state, ServerRequest request) {
+        Wanted wanted = token(request);
+        return () -> {
+            Duration lifetime = lifetime(wanted.token(), wanted.lifetime());
+            if (lifetime != null) {
+                requireBounds(lifetime);
+            }
+            return create(wanted.token(), lifetime);
+        };
+    }
+
+    static Supplier<AclOp> updateToken(State state, ServerRequest request) {
+        AclToken token = token(request).token();
+        requireSame(request, token.accessorId(), "Token Accessor");
+        return () -> {
+            String id = existing(state, request).accessorId();
+            PolicyTemplates.check(token.grants());
+            return new AclOp.UpdateToken(
+                    token.with(id, token.secretId(), token.expirationTime(), token.createTime()));
+        };
+    }
+
+    static Supplier<AclOp> cloneToken(State state, ServerRequest request) {
+        String description = token(request).token().description();
+        return () -> copy(existing(state, request), description);
+    }
+
+    /** The token without links to what was deleted. */
+    private static AclToken existing(State state, ServerRequest request) {
+        AclToken token = AclTables.token(state, Keys.fold(request.name()));
+        if (token == null) {
+            throw ApiException.refused("Cannot find token \"" + request.name() + '"');
+        }
+        return Json.read(Json.write(AclObjects.shown(state, token)), AclToken.class);
+    }
+
+    static Supplier<AclOp> deleteToken(State state, ServerRequest request) {
+        return () -> {
+            String accessorId = Keys.fold(request.name());
+            if (!Keys.isUuid(accessorId)) {
+                throw ApiException.refused("Accessor ID is missing or an invalid UUID");
+            }
+            if (accessorId.equals(Authorizer.ANONYMOUS)) {
+                throw ApiException.refused("Delete operation not permitted on the anonymous token");
+            }
+            AclToken own = AclTables.bySecret(state, request.token());
+            if (own != null && AclTables.key(own).equals(accessorId)) {
+                throw ApiException.refused(
+                        "Deletion of the request's authorization token is not permitted");
+            }
+            return new AclOp.DeleteTokens(List.of(accessorId));
+        };
+    }
+
+    /** A new token that is given what the source is; it expires at the same time. */
+    private static AclOp copy(AclToken source, String description) {
+        AclToken token =
+                new AclToken(
+                        "",
+                        "",
+                        description.isEmpty() ? source.description() : description,
+                        source.roles(),
+                        source.grants(),
+                        source.local(),
+                        source.expirationTime(),
+                        "",
+                        "",
+                        0,
+                        0);
+        return create(token, lifetime(token, Duration.ZERO));
+    }
+
+    /**
+     * @param lifetime null when it does not expire
+     */
+    private static AclOp create(AclToken wanted, @Nullable Duration lifetime) {
+        PolicyTemplates.check(wanted.grants());
+        if (!wanted.accessorId().isEmpty()) {
+            Keys.requireUuid(
+                    wanted.accessorId(),
+                    "Failed acl token lookup by accessor: failed acl token lookup");
+        }
+        String accessorId = newId(wanted.accessorId(), "AccessorID");
+        String secretId = newId(wanted.secretId(), "SecretID");
+        Instant now = Instant.now();
+        String expires =
+                lifetime == null
+                        ? ""
+                        : wanted.expirationTime().isEmpty()
+                                ? now.plus(lifetime).toString()
+                                : wanted.expirationTime();
+        return new AclOp.CreateToken(
+                wanted.with(accessorId, secretId, expires, now.toString()),
+                lifetime == null ? 0 : Math.max(1, lifetime.toMillis()));
+    }
+
+    /** From now on; null when it does not expire. */
+    private static @Nullable Duration lifetime(AclToken token, Duration given) {
+        if (token.expirationTime().isEmpty()) {
+            return given.isZero() ? null : given;
+        }
+        if (!given.isZero()) {
+            throw ApiException.refused(
+                    "Token Expiration TTL and Expiration Time cannot both be set");
+        }
+        try {
+            return Duration.between(Instant.now(), Instant.parse(token.expirationTime()));
+        } catch (DateTimeParseException e) {
+            throw ApiException.badRequest(
+                    "Bad request: Token decoding failed: \"%s\" is not a time",
+                    token.expirationTime());
+        }
+    }
+
+    private static void requireBounds(Duration lifetime) {
+        boolean isShort = lifetime.compareTo(SHORTEST) < 0;
+        if (isShort || lifetime.compareTo(LONGEST) > 0) {
+            throw ApiException.refused(
+                    "ExpirationTime cannot be %s than %s in the future (was %s)",
+                    isShort ? "less" : "more",
+                    GoDuration.format(isShort ? SHORTEST : LONGEST),
+                    GoDuration.format(lifetime));
+        }
+    }
+
+    /** Returns the requested ID with its case unchanged, or a random one if none is requested. */
+    private static String newId(String wanted, String field) {
+        if (wanted.isEmpty()) {
+            return UUID.randomUUID().toString();
+        }
+        if (!Keys.isUuid(wanted)) {
+            throw ApiException.refused("Invalid Token: " + field + " is not a valid UUID");
+        }
+        if (wanted.startsWith(RESERVED)) {
+            throw ApiException.refused(
+                    "Invalid Token: %s: UUIDs with the prefix \"%s\" are reserved",
+                    field, RESERVED);
+        }
+        return wanted;
+    }
+
+    static Supplier<AclOp> putPolicy(State state, ServerRequest request) {
+        AclPolicy policy = body(request, "Policy", body -> body.record(AclPolicy.class));
+        requireSame(request, policy.id(), "Policy");
+        return () -> {
+            if (request.name().equals(AclTables.READ_ONLY.id())
+                    && !(policy.rules().equals(AclTables.READ_ONLY.rules())
+                            && policy.datacenters().isEmpty())) {
+                throw ApiException.refused(
+                        "Changing the Rules or Datacenters of the builtin builtin/global-read-only policy is not permitted");
+            }
+            requireName(POLICY_NAME, "Policy", policy.name());
+            Rule.parse(policy.rules());
+            return new AclOp.PutPolicy(
+                    AclObjects.withoutIndex(policy).withId(idOf(request)),
+                    request.name().isEmpty());
+        };
+    }
+
+    static Supplier<AclOp> deletePolicy(State state, ServerRequest request) {
+        return () -> {
+            String builtin = BUILTIN.get(request.name());
+            if (builtin != null) {
+                throw ApiException.refused(
+                        "Delete operation not permitted on the builtin %s policy", builtin);
+            }
+            return new AclOp.DeletePolicy(request.name());
+        };
+    }
+
+    static Supplier<AclOp> putRole(State state, ServerRequest request) {
+        AclRole role = body(request, "Role", body -> body.record(AclRole.class));
+        requireSame(request, role.id(), "Role");
+        return () -> {
+            requireName(ROLE_NAME, "Role", role.name());
+            PolicyTemplates.check(role.grants());
+            return new AclOp.PutRole(
+                    AclObjects.withoutIndex(role).with(idOf(request), role.grants()),
+                    request.name().isEmpty());
+        };
+    }
+
+    static Supplier<AclOp> deleteRole(State state, ServerRequest request) {
+        return () -> new AclOp.DeleteRole(request.name());
+    }
+
+    /** The one in the path, or another for what is created. */
+    private static String idOf(ServerRequest request) {
+        return request.name().isEmpty() ? UUID.randomUUID().toString() : request.name();
+    }
+
+    private static void requireName(Pattern form, String kind, String name) {
+        if (name.isEmpty()) {
+            throw ApiException.refused("Invalid " + kind + ": no Name is set");
+        }
+        if (!form.matcher(name).matches()) {
+            throw ApiException.refused(
+                    "Invalid %s: invalid Name. Only alphanumeric characters, '-' and '_' are allowed",
+                    kind);
+        }
+    }
+}

@@ -1,0 +1,145 @@
+package registry.server.acl;
+
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import registry.api.AclGrants;
+import registry.api.AclGrants.NodeIdentity;
+import registry.api.AclGrants.ServiceIdentity;
+import registry.api.AclGrants.TemplatedPolicy;
+import registry.api.ApiException;
+import registry.server.acl.policy.AccessLevel;
+import registry.server.acl.policy.Resource;
+import registry.server.acl.policy.Rule;
+
+/** The rules that identities and templated policies stand for. Source: Consul's documentation */
+public final class PolicyTemplates {
+    private static final Rule SERVICES = all(Resource.SERVICE, AccessLevel.READ);
+    private static final Rule NODES = all(Resource.NODE, AccessLevel.READ);
+
+    private static final String SERVICE = "builtin/service";
+    private static final String NODE = "builtin/node";
+
+    /** What the templates with a variable can be filled with. */
+    private static final Pattern NAME = Pattern.compile("[a-z0-9]([a-z0-9\\-_]{0,254}[a-z0-9])?");
+
+    private static final Map<String, List<Rule>> FIXED =
+            Map.of(
+                    "builtin/dns",
+                    List.of(NODES, SERVICES, all(Resource.QUERY, AccessLevel.READ)),
+                    "builtin/nomad-server",
+                    List.of(
+                            all(Resource.ACL, AccessLevel.WRITE),
+                            all(Resource.AGENT, AccessLevel.READ),
+                            NODES,
+                            all(Resource.SERVICE, AccessLevel.WRITE)),
+                    "builtin/nomad-client",
+                    List.of(
+                            all(Resource.AGENT, AccessLevel.READ),
+                            NODES,
+                            all(Resource.SERVICE, AccessLevel.WRITE),
+                            all(Resource.KEY, AccessLevel.READ)));
+
+    /**
+     * A template as the API shows it.
+     *
+     * @param schema of its variables, as JSON; empty when it has none
+     */
+    public record Template(String templateName, String schema, String template) {}
+
+    private PolicyTemplates() {}
+
+    public static SortedMap<String, Template> all() {
+        var all = new TreeMap<String, Template>();
+        FIXED.keySet().forEach(name -> all.put(name, new Template(name, "", rules(name, ""))));
+        String schema = "{\"type\":\"object\",\"properties\":{\"Name\":{\"type\":\"string\"}}}";
+        for (String name : List.of(SERVICE, NODE)) {
+            all.put(name, new Template(name, schema, rules(name, "{{.Name}}")));
+        }
+        return all;
+    }
+
+    private static Rule all(Resource resource, AccessLevel access) {
+        return new Rule(resource, true, "", access);
+    }
+
+    private static Rule own(Resource resource, String name) {
+        return new Rule(resource, false, name, AccessLevel.WRITE);
+    }
+
+    /**
+     * @throws ApiException REFUSED for an identity or a template that no rules can be made of
+     */
+    static void check(AclGrants grants) {
+        for (ServiceIdentity identity : grants.serviceIdentities()) {
+            requireName("Service identity", "service name", identity.serviceName());
+        }
+        for (NodeIdentity identity : grants.nodeIdentities()) {
+            requireName("Node identity", "node name", identity.nodeName());
+            if (identity.datacenter().isEmpty()) {
+                throw ApiException.refused(
+                        "Node identity is missing the datacenter field on this token");
+            }
+        }
+        for (TemplatedPolicy policy : grants.templatedPolicies()) {
+            String template = policy.templateName();
+            if (template.equals(SERVICE) || template.equals(NODE)) {
+                requireName("Templated policy", "name", name(policy));
+            } else if (!FIXED.containsKey(template)) {
+                throw ApiException.refused(
+                        "templated policy: no such template \"" + template + '"');
+            }
+        }
+    }
+
+    private static void requireName(String kind, String field, String name) {
+        if (name.isEmpty()) {
+            throw ApiException.refused("%s is missing the %s field on this token", kind, field);
+        }
+        if (!NAME.matcher(name).matches()) {
+            throw ApiException.refused(
+                    "%s \"%s\" has an invalid name. Only alphanumeric characters, '-' and '_' are allowed",
+                    kind, name);
+        }
+    }
+
+    private static String name(TemplatedPolicy policy) {
+        var variables = policy.templateVariables();
+        return variables == null ? "" : variables.name();
+    }
+
+    static String rules(ServiceIdentity identity) {
+        return rules(SERVICE, identity.serviceName());
+    }
+
+    static String rules(NodeIdentity identity) {
+        return rules(NODE, identity.nodeName());
+    }
+
+    static String rules(TemplatedPolicy policy) {
+        return rules(policy.templateName(), name(policy));
+    }
+
+    /**
+     * @param template one that exists
+     * @param name what it is filled with; empty when it needs none
+     */
+    private static String rules(String template, String name) {
+        Stream<Rule> rules =
+                switch (template) {
+                    case SERVICE ->
+                            Stream.of(
+                                    own(Resource.SERVICE, name),
+                                    own(Resource.SERVICE, name + "-sidecar-proxy"),
+                                    SERVICES,
+                                    NODES);
+                    case NODE -> Stream.of(own(Resource.NODE, name), SERVICES);
+                    default -> FIXED.getOrDefault(template, List.of()).stream();
+                };
+        return rules.map(Rule::toString).collect(Collectors.joining("\n"));
+    }
+}

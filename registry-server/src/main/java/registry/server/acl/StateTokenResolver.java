@@ -1,0 +1,215 @@
+package registry.server.acl;
+
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import registry.api.AclGrants;
+import registry.api.AclPolicy;
+import registry.api.AclRole;
+import registry.api.AclToken;
+import registry.api.ApiException;
+import registry.api.Node;
+import registry.common.util.Sha256;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.CompiledPolicy;
+import registry.server.acl.policy.DefaultPolicy;
+import registry.server.acl.policy.ResolvedToken;
+import registry.server.acl.policy.TokenResolver;
+import registry.server.catalog.CatalogTable;
+import registry.server.state.Keys;
+import registry.server.state.State;
+
+/** Finds what tokens may do in the replicated state. Used by any thread. */
+public final class StateTokenResolver implements TokenResolver {
+    /** The digest of the token of a member's node, among its facts in gossip. */
+    public static final String NODE_FACT = "node_token";
+
+    /** The accessor of every secret that is unknown while the default policy is {@code warn}. */
+    public static final String UNKNOWN_ACCESSOR = "unknown token";
+
+    private static final int MOST_CALLERS = 10_000;
+
+    private final String datacenter;
+    private final DefaultPolicy defaultPolicy;
+    private final Function<String, List<Claim>> nodes;
+
+    /**
+     * What was found since the last change of any token, policy or role.
+     *
+     * @param callers by the secrets of stored tokens; who else is known changes with the nodes
+     * @param rules by what they are made of: tokens with the same policies share them
+     */
+    private record CachedToken(
+            long index,
+            Map<String, Authorizer> callers,
+            Map<ResolvedToken, CompiledPolicy> rules) {}
+
+    /**
+     * A gossip member that announces the digest of a secret.
+     *
+     * @param isTrusted whether joining gossip is restricted enough for the claim to grant anything
+     */
+    public record Claim(String node, String nodeId, boolean isTrusted) {}
+
+    private volatile CachedToken known = new CachedToken(-1, Map.of(), Map.of());
+
+    /**
+     * @param defaultPolicy decides what no rule is about
+     * @param nodes finds the members that announce the digest of a secret in gossip
+     */
+    public StateTokenResolver(
+            String datacenter, DefaultPolicy defaultPolicy, Function<String, List<Claim>> nodes) {
+        this.nodes = nodes;
+        this.datacenter = datacenter;
+        this.defaultPolicy = defaultPolicy;
+    }
+
+    @Override
+    public Authorizer resolve(State state, String secret) {
+        long index = state.index(SCOPE);
+        CachedToken now = known;
+        if (now.index != index || Math.max(now.callers.size(), now.rules.size()) > MOST_CALLERS) {
+            now = new CachedToken(index, new ConcurrentHashMap<>(), new ConcurrentHashMap<>());
+            known = now;
+        }
+        Authorizer caller = now.callers.get(secret);
+        if (caller == null) {
+            AclToken token = token(state, secret);
+            // Without the accessor tokens with the same policies share their rules.
+            String accessor = defaultPolicy == DefaultPolicy.WARN ? token.accessorId() : "";
+            CompiledPolicy rules =
+                    now.rules.computeIfAbsent(
+                            grant(state, token, accessor, ""), ResolvedToken::rules);
+            caller = new Authorizer(token.accessorId(), rules);
+            if (secret.isEmpty() || secret.equals(token.secretId())) {
+                now.callers.put(secret, caller);
+            }
+        }
+        return caller;
+    }
+
+    /**
+     * What a secret's token is given.
+     *
+     * @throws ApiException as {@link #resolve}
+     */
+    ResolvedToken grant(State state, String secret) {
+        AclToken token = token(state, secret);
+        return grant(state, token, token.accessorId(), token.expirationTime());
+    }
+
+    private AclToken token(State state, String secret) {
+        if (secret.isEmpty()) {
+            return AclTables.anonymous(state);
+        }
+        AclToken token = AclTables.bySecret(state, secret);
+        if (token == null) {
+            String digest = digest(secret);
+            List<Claim> claims = nodes.apply(digest);
+            token = claims.isEmpty() ? null : ofAgent(state, claims, digest);
+        }
+        if (token == null && defaultPolicy == DefaultPolicy.WARN) {
+            // Clients may send what nobody looked at while access control was off.
+            token = AclTables.newToken(UNKNOWN_ACCESSOR, "", "", AclGrants.NONE, "");
+        }
+        if (token == null) {
+            throw new ApiException(ApiException.Kind.FORBIDDEN, "ACL not found");
+        }
+        return token;
+    }
+
+    /**
+     * Returns the token that an agent has created for its node. Digests are public, so other
+     * members may announce the same one. That must not take away the identity of the secret's real
+     * holder.
+     */
+    private AclToken ofAgent(State state, List<Claim> claims, String digest) {
+        List<AclGrants.NodeIdentity> identities =
+                claims.stream()
+                        .filter(claim -> claim.isTrusted() && ownsNode(state, claim, digest))
+                        .map(claim -> new AclGrants.NodeIdentity(claim.node(), datacenter))
+                        .toList();
+        if (identities.isEmpty()) {
+            return AclTables.anonymous(state);
+        }
+        // Its rule lets the node read services, and so would take the right to register them.
+        var grants =
+                defaultPolicy == DefaultPolicy.ALLOW
+                        ? AclGrants.NONE
+                        : new AclGrants(List.of(), List.of(), identities, List.of());
+        return AclTables.newToken("node " + identities.getFirst().nodeName(), "", "", grants, "");
+    }
+
+    /** Returns whether the node is bound to this secret, is new, or has the claimant's node ID. */
+    private static boolean ownsNode(State state, Claim claim, String digest) {
+        String bound = AclTables.boundTo(state, claim.node());
+        if (bound != null) {
+            return bound.equals(digest);
+        }
+        Node node = CatalogTable.node(state, claim.node());
+        return node == null || !node.id().isEmpty() && node.id().equals(Keys.fold(claim.nodeId()));
+    }
+
+    /**
+     * What a secret is found by, and what an agent announces of it: how long a search takes says
+     * nothing about the secrets there are.
+     */
+    public static String digest(String secret) {
+        return Sha256.hex(secret.getBytes(StandardCharsets.UTF_8), 32);
+    }
+
+    private ResolvedToken grant(State state, AclToken token, String accessorId, String end) {
+        List<String> texts =
+                policies(state, token).stream().map(AclPolicy::rules).distinct().sorted().toList();
+        return new ResolvedToken(accessorId, texts, defaultPolicy, end);
+    }
+
+    /**
+     * All policies that count here: the token's own, those of its roles, and those that identities
+     * stand for, which have no ID.
+     */
+    List<AclPolicy> policies(State state, AclToken token) {
+        var policies = new ArrayList<AclPolicy>();
+        add(state, token.grants(), policies);
+        for (AclGrants.Link link : token.roles()) {
+            AclRole role = state.table(AclTables.ROLES).get(link.id());
+            if (role != null) {
+                add(state, role.grants(), policies);
+            }
+        }
+        return policies;
+    }
+
+    private void add(State state, AclGrants grants, List<AclPolicy> policies) {
+        for (AclGrants.Link link : grants.policies()) {
+            AclPolicy policy = state.table(AclTables.POLICIES).get(link.id());
+            if (policy != null && isHere(policy.datacenters())) {
+                policies.add(policy);
+            }
+        }
+        grants.serviceIdentities().stream()
+                .filter(identity -> isHere(identity.datacenters()))
+                .map(each ->
+                        made("service identity " + each.serviceName(), PolicyTemplates.rules(each)))
+                .forEach(policies::add);
+        grants.nodeIdentities().stream()
+                .filter(identity -> identity.datacenter().equals(datacenter))
+                .map(each -> made("node identity " + each.nodeName(), PolicyTemplates.rules(each)))
+                .forEach(policies::add);
+        grants.templatedPolicies().stream()
+                .filter(policy -> isHere(policy.datacenters()))
+                .map(each -> made(each.templateName(), PolicyTemplates.rules(each)))
+                .forEach(policies::add);
+    }
+
+    private static AclPolicy made(String name, String rules) {
+        return AclPolicy.of("", name, "", rules);
+    }
+
+    private boolean isHere(List<String> datacenters) {
+        return datacenters.isEmpty() || datacenters.contains(datacenter);
+    }
+}

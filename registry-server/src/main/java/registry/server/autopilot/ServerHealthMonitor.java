@@ -1,0 +1,140 @@
+package registry.server.autopilot;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import registry.api.AutopilotConfig;
+import registry.api.Node;
+import registry.server.autopilot.AutopilotHealth.ServerHealth;
+import registry.server.catalog.CatalogTable;
+import registry.server.leader.MembershipView;
+import registry.server.raft.Consensus;
+import registry.server.raft.Consensus.FollowerProgress;
+import registry.server.state.StateStore;
+
+/**
+ * Reports the health of the servers, and tells the consensus the configuration by which the leader
+ * changes the voters. One lock, for memory only.
+ */
+public final class ServerHealthMonitor {
+    private static final Duration INTERVAL = Duration.ofSeconds(2);
+    private static final Instant NEVER = Instant.parse("0001-01-01T00:00:00Z");
+
+    private final StateStore store;
+    private final Consensus consensus;
+    private final MembershipView members;
+    private final AutopilotConfig initial;
+    private final InstantSource clock;
+
+    // Guarded by this.
+    private final Map<String, Health> healths = new HashMap<>();
+
+    private record Health(boolean healthy, Instant since) {}
+
+    /**
+     * @param initial what holds while no configuration was written
+     * @param clock of what is shown to people
+     */
+    public ServerHealthMonitor(
+            StateStore store,
+            Consensus consensus,
+            MembershipView members,
+            AutopilotConfig initial,
+            InstantSource clock) {
+        this.store = store;
+        this.consensus = consensus;
+        this.members = members;
+        this.initial = initial;
+        this.clock = clock;
+    }
+
+    /** The current configuration; its indexes are 0 if none was written. */
+    public AutopilotConfig config() {
+        AutopilotConfig written = AutopilotTable.config(store.current());
+        return written == null ? initial : written;
+    }
+
+    public Duration run(long term) {
+        consensus.configure(config());
+        health();
+        return INTERVAL;
+    }
+
+    public AutopilotHealth health() {
+        AutopilotConfig config = config();
+        List<FollowerProgress> progress = new ArrayList<>(consensus.progress());
+        progress.sort(Comparator.comparing(each -> each.peer().id()));
+        FollowerProgress leader =
+                progress.stream().filter(each -> each.peer().leader()).findFirst().orElse(null);
+        List<ServerHealth> servers =
+                progress.stream().map(each -> server(each, leader, config)).toList();
+        List<ServerHealth> voters = servers.stream().filter(ServerHealth::voter).toList();
+        long healthyVoters = voters.stream().filter(ServerHealth::healthy).count();
+        int tolerated = (int) healthyVoters - (voters.size() / 2 + 1);
+        boolean healthy = leader != null && servers.stream().allMatch(ServerHealth::healthy);
+        return new AutopilotHealth(healthy, Math.max(0, tolerated), servers);
+    }
+
+    private ServerHealth server(
+            FollowerProgress each, @Nullable FollowerProgress leader, AutopilotConfig config) {
+        Consensus.Peer peer = each.peer();
+        MembershipView.Peer member = members.member(peer.id());
+        String status = member == null ? "none" : member.state().name().toLowerCase(Locale.ROOT);
+        boolean healthy =
+                leader != null
+                        && member != null
+                        && member.state() == MembershipView.State.ALIVE
+                        && !member.facts().containsKey(MembershipView.DISK_STALLED)
+                        && (peer.leader()
+                                || each.answers()
+                                        && each.lastContactMillis()
+                                                <= config.lastContactThreshold().toMillis()
+                                        && each.lastIndex() + config.maxTrailingLogs()
+                                                >= leader.lastIndex());
+        return new ServerHealth(
+                peer.id(),
+                peer.node(),
+                peer.address(),
+                status,
+                version(member),
+                peer.leader(),
+                peer.voter(),
+                Duration.ofMillis(each.lastContactMillis()),
+                each.lastTerm(),
+                each.lastIndex(),
+                healthy,
+                since(each.raftId(), healthy).toString(),
+                meta(peer.node()));
+    }
+
+    private synchronized Instant since(String raftId, boolean healthy) {
+        Health before = healths.get(raftId);
+        if (before != null && before.healthy() == healthy) {
+            return before.since();
+        }
+        Instant now = before == null && !healthy ? NEVER : clock.instant();
+        healths.put(raftId, new Health(healthy, now));
+        return now;
+    }
+
+    private static String version(MembershipView.@Nullable Peer member) {
+        String build = member == null ? "" : member.tags().getOrDefault("build", "");
+        int colon = build.indexOf(':');
+        return colon < 0 ? build : build.substring(0, colon);
+    }
+
+    private SortedMap<String, String> meta(String node) {
+        Node row = CatalogTable.node(store.current(), node);
+        SortedMap<String, String> meta = row == null ? null : row.meta();
+        return meta == null ? new TreeMap<>() : meta;
+    }
+}

@@ -1,0 +1,147 @@
+package registry.server.catalog;
+
+import java.time.Instant;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import registry.api.HealthChange;
+import registry.api.HealthCheck;
+import registry.api.NodeService;
+import registry.server.state.Keys;
+import registry.server.state.TableDef;
+import registry.server.state.Tx;
+
+/** The last changes in the health of the cluster, in the order of the log. */
+public final class HealthHistoryTable {
+    /** As many as the agent of a check keeps: one that flaps does not displace the others. */
+    static final int MAX_PER_CHECK = 100;
+
+    static final int MAX = 20_000;
+
+    /**
+     * The limit for the names and IDs of a change together. It bounds the table in bytes: changes
+     * outlive their checks, and no request can delete them.
+     */
+    private static final int MAX_NAMES_LENGTH = 1024;
+
+    private static final HexFormat HEX = HexFormat.of();
+    private static final int INDEX_DIGITS = 12;
+    private static final int PART_DIGITS = 5;
+
+    private static final TableDef.SecondaryIndex<HealthChange> BY_SUBJECT =
+            new TableDef.SecondaryIndex<>(HealthHistoryTable::subject);
+
+    public static final TableDef<HealthChange> CHANGES =
+            TableDef.of(
+                    "health-history", HealthChange.class, HealthChange::id, List.of(BY_SUBJECT));
+
+    private HealthHistoryTable() {}
+
+    /**
+     * A check has been put.
+     *
+     * @param before null when it was not there; then only what is wrong from its beginning, and a
+     *     node that joins, is a change
+     */
+    static void checkPut(Tx tx, @Nullable HealthCheck before, HealthCheck check) {
+        boolean news =
+                before != null
+                        ? !before.status().equals(check.status())
+                        : check.checkId().equals(HealthCheck.SERF_HEALTH)
+                                || !check.status().equals(HealthCheck.PASSING)
+                                        && !reason(check).isEmpty();
+        if (news) {
+            String from = before == null ? "" : before.status();
+            add(tx, check.since(), check, from, check.status(), reason(check));
+        }
+    }
+
+    /** A check was removed, and not with its service. */
+    static void checkGone(Tx tx, HealthCheck check) {
+        add(tx, tx.wallClock(), check, check.status(), "", "");
+    }
+
+    static void instanceCame(Tx tx, String node, NodeService service) {
+        add(tx, tx.wallClock(), instance(node, service), "", HealthCheck.PASSING, "");
+    }
+
+    static void instanceGone(Tx tx, String node, NodeService service) {
+        add(tx, tx.wallClock(), instance(node, service), HealthCheck.PASSING, "", "");
+    }
+
+    /** An instance as a check without an ID. */
+    private static HealthCheck instance(String node, NodeService service) {
+        return HealthCheck.of(check -> {
+            check.node = node;
+            check.serviceId = service.id();
+            check.serviceName = service.service();
+        });
+    }
+
+    private static void add(
+            Tx tx, @Nullable Instant time, HealthCheck of, String from, String to, String output) {
+        if (time == null) {
+            // An import, see Tx.wallClock.
+            return;
+        }
+        int namesLength =
+                Stream.of(
+                                of.node(),
+                                of.checkId(),
+                                of.name(),
+                                of.serviceId(),
+                                of.serviceName(),
+                                from,
+                                to)
+                        .mapToInt(String::length)
+                        .sum();
+        if (namesLength > MAX_NAMES_LENGTH) {
+            return;
+        }
+        var change =
+                new HealthChange(
+                        nextId(tx),
+                        time,
+                        of.node(),
+                        of.checkId(),
+                        of.name(),
+                        of.serviceId(),
+                        of.serviceName(),
+                        from,
+                        to,
+                        HealthChange.firstLine(output));
+        tx.put(CHANGES, change);
+        var ofSubject = tx.table(CHANGES).group(BY_SUBJECT, subject(change));
+        if (ofSubject.size() > MAX_PER_CHECK) {
+            tx.delete(CHANGES, ofSubject.firstKey());
+        }
+        var all = tx.table(CHANGES).rows();
+        if (all.size() > MAX) {
+            tx.delete(CHANGES, all.firstKey());
+        }
+        tx.bumpIndex(IndexKeys.HISTORY);
+    }
+
+    /** The index of the command and the number of the change in it, in hexadecimal digits. */
+    private static String nextId(Tx tx) {
+        String prefix = HEX.toHexDigits(tx.index(), INDEX_DIGITS) + "-";
+        var all = tx.table(CHANGES).rows();
+        String last = all.isEmpty() ? "" : all.lastKey();
+        int part =
+                last.startsWith(prefix)
+                        ? HexFormat.fromHexDigits(last, prefix.length(), last.length()) + 1
+                        : 0;
+        return prefix + HEX.toHexDigits(part, PART_DIGITS);
+    }
+
+    private static String reason(HealthCheck check) {
+        return check.isMaintenance() ? check.notes() : check.output();
+    }
+
+    private static String subject(HealthChange change) {
+        return Keys.join(
+                Keys.fold(change.node()),
+                Keys.fold(change.checkId().isEmpty() ? change.serviceId() : change.checkId()));
+    }
+}

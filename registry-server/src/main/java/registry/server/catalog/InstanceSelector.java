@@ -1,0 +1,86 @@
+package registry.server.catalog;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import registry.api.Node;
+import registry.api.NodeService;
+import registry.rpc.ServerRequest;
+import registry.server.state.Keys;
+import registry.server.state.State;
+
+/**
+ * What {@code tag} and {@code node-meta} ask for: every tag, in any case, and every pair, exactly.
+ * Without either it selects all. With {@code near} the rows of that node come first.
+ */
+public record InstanceSelector(
+        List<String> tags, List<Map.Entry<String, String>> nodeMeta, String near) {
+    public static InstanceSelector of(ServerRequest request) {
+        List<Map.Entry<String, String>> pairs = new ArrayList<>();
+        for (String pair : request.all("node-meta")) {
+            int colon = pair.indexOf(':');
+            pairs.add(
+                    colon < 0
+                            ? Map.entry(pair, "")
+                            : Map.entry(pair.substring(0, colon), pair.substring(colon + 1)));
+        }
+        return new InstanceSelector(request.all("tag"), pairs, request.first("near"));
+    }
+
+    /** Whether nodes make a difference. */
+    public boolean byNode() {
+        return !nodeMeta.isEmpty();
+    }
+
+    public Stream<Instance> instances(State state, String service) {
+        return rows(state, CatalogTable.instancesOf(state, service), Instance::node)
+                .filter(instance -> takes(instance.service()));
+    }
+
+    public <R> Stream<R> rows(State state, Collection<R> rows, Function<R, String> node) {
+        return nearFirst(near, rows.stream().filter(row -> takes(state, node.apply(row))), node);
+    }
+
+    /**
+     * The rows of a node first, the others in their order.
+     *
+     * @param near the node's name; empty for none
+     */
+    public static <R> Stream<R> nearFirst(String near, Stream<R> rows, Function<R, String> node) {
+        String name = Keys.fold(near);
+        return near.isEmpty()
+                ? rows
+                : rows.sorted(
+                        Comparator.comparing(row -> !Keys.fold(node.apply(row)).equals(name)));
+    }
+
+    boolean takes(State state, String nodeName) {
+        if (nodeMeta.isEmpty()) {
+            return true;
+        }
+        Node node = CatalogTable.node(state, nodeName);
+        Map<String, String> meta = node == null ? null : node.meta();
+        if (meta == null) {
+            return false;
+        }
+        for (Map.Entry<String, String> pair : nodeMeta) {
+            if (!pair.getValue().equals(meta.get(pair.getKey()))) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private boolean takes(NodeService service) {
+        for (String tag : tags) {
+            if (service.tags().stream().noneMatch(tag::equalsIgnoreCase)) {
+                return false;
+            }
+        }
+        return true;
+    }
+}

@@ -1,0 +1,136 @@
+package registry.server.catalog;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
+import registry.api.CatalogRegistration;
+import registry.api.HealthCheck;
+import registry.api.HealthCheckDefinition;
+import registry.api.Node;
+import registry.api.NodeService;
+import registry.server.state.Keys;
+
+/**
+ * The defaults and refusals of what is registered in the catalogue. Source: Consul 1.9.8
+ *
+ * @param datacenter what registrations without one get
+ * @param typeOf as {@code ServerConfig#typeOf}
+ */
+public record RegistrationValidator(
+        String datacenter, Function<HealthCheckDefinition, String> typeOf) {
+    private static final Set<String> ANY_ADDRESS = Set.of("0.0.0.0", "::", "[::]");
+    private static final Duration MAX_CLOCK_SKEW = Duration.ofDays(1);
+
+    CatalogRegistration complete(CatalogRegistration r) {
+        if (r.address().isEmpty() && !r.skipNodeUpdate() && !r.node().isEmpty()) {
+            throw ApiException.refused("Must provide address if SkipNodeUpdate is not set");
+        }
+        return CatalogRegistration.on(
+                complete(r.toNode(datacenter)),
+                r.service() == null ? null : complete(r.node(), r.service()),
+                r.checks().stream().map(check -> complete(r.node(), check)).toList(),
+                r.skipNodeUpdate());
+    }
+
+    /** A node with its defaults, as a registration would have it. */
+    public Node complete(Node node) {
+        checkNode(node.node(), node.id());
+        return new Node(
+                Keys.fold(node.id()),
+                node.node(),
+                node.address(),
+                node.datacenter().isEmpty() ? datacenter : node.datacenter(),
+                node.taggedAddresses(),
+                node.meta(),
+                node.locality(),
+                0,
+                node.modifyIndex());
+    }
+
+    private static void checkNode(String name, String id) {
+        if (name.isEmpty()) {
+            throw ApiException.refused("Must provide node");
+        }
+        if (!id.isEmpty() && !Keys.isUuid(id)) {
+            throw ApiException.refused(
+                    id.length() == Keys.UUID_LENGTH
+                            ? "Bad node ID: uuid is improperly formatted"
+                            : "Bad node ID: uuid string is wrong length");
+        }
+    }
+
+    /** An instance with its defaults. */
+    public NodeService complete(String node, NodeService s) {
+        if (s.service().isEmpty()) {
+            throw ApiException.refused("Must provide service name with ID");
+        }
+        if (ANY_ADDRESS.contains(s.address())) {
+            throw ApiException.refused("Invalid service address");
+        }
+        String id = s.id().isEmpty() ? s.service() : s.id();
+        MetadataValidator.check(
+                "failed inserting service: Invalid Service Meta for node "
+                        + node
+                        + " and serviceID "
+                        + id,
+                s.meta());
+        return new NodeService(
+                s.kind(),
+                id,
+                s.service(),
+                s.tags(),
+                s.address(),
+                s.taggedAddresses() == null || s.taggedAddresses().isEmpty()
+                        ? null
+                        : s.taggedAddresses(),
+                s.meta(),
+                s.port(),
+                s.socketPath(),
+                s.locality(),
+                s.weights(),
+                s.enableTagOverride(),
+                s.proxy(),
+                s.connect(),
+                0,
+                s.modifyIndex());
+    }
+
+    /**
+     * Returns the reported time, or null if it is before 1970 or far in the future. The leader's
+     * time is then stored instead. An agent with a wrong clock must still be able to report
+     * results.
+     */
+    private static @Nullable Instant plausible(@Nullable Instant since) {
+        return since == null
+                        || since.isBefore(Instant.EPOCH)
+                        || since.isAfter(Instant.now().plus(MAX_CLOCK_SKEW))
+                ? null
+                : since;
+    }
+
+    /** A check with its defaults. */
+    public HealthCheck complete(String node, HealthCheck c) {
+        if (!c.node().isEmpty() && !Keys.fold(c.node()).equals(Keys.fold(node))) {
+            throw ApiException.refused(
+                    "check node \"%s\" does not match node \"%s\"", c.node(), node);
+        }
+        String id = c.checkId().isEmpty() ? c.name() : c.checkId();
+        if (id.isEmpty()) {
+            throw ApiException.refused("failed inserting check: Must provide a check ID or name");
+        }
+        return c.with(check -> {
+            check.node = node;
+            check.checkId = id;
+            check.status = c.status().isEmpty() ? HealthCheck.CRITICAL : c.status();
+            check.since = plausible(c.since());
+            check.serviceName = "";
+            check.serviceTags = List.of();
+            check.type = c.type().isEmpty() ? typeOf.apply(c.definition()) : c.type();
+            check.createIndex = 0;
+        });
+    }
+}

@@ -1,0 +1,15 @@
+package registry.server.dedup;
+
+import java.util.List;
+
+/**
+ * The results that one client may still ask for again.
+ *
+ * @param oldest the lowest write number that the client still waits for
+ * @param time the state time of the client's last write, in milliseconds
+ * @param bytes the approximate memory that the results need
+ * @param done the results from {@code oldest} on, in the order in which they were applied
+ */
+record CachedResults(String id, long oldest, long time, int bytes, List<Done> done) {
+    record Done(long number, int part, StoredResult result) {}
+}

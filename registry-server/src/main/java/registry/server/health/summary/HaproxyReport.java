@@ -1,0 +1,183 @@
+package registry.server.health.summary;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.PropertyNamingStrategies;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import registry.api.HealthCheck;
+import registry.api.HealthSummary.Finding;
+import registry.api.HealthSummary.State;
+import registry.api.HealthSummary.Subject;
+import registry.api.KvPair;
+import registry.api.json.Json;
+import registry.server.health.summary.HealthMessages.Fault;
+import registry.server.state.Keys;
+
+/**
+ * The last status report that a registry-haproxy process published in the KV store.
+ *
+ * @param reporting whether the process still holds the lock on the key of its report; the other
+ *     components are fields of the report
+ */
+record HaproxyReport(
+        boolean reporting,
+        String node,
+        @Nullable Instant reportedAt,
+        boolean inSync,
+        @Nullable String problem,
+        @Nullable Instant problemSince,
+        boolean serving,
+        Map<String, Instant> expiringCertificates,
+        List<Backend> services) {
+    /** The age at which an abandoned report no longer counts as a problem. */
+    private static final Duration MAX_REPORT_AGE = Duration.ofDays(1);
+
+    /** The time that HAProxy may be out of sync before this counts as a problem. */
+    private static final Duration SYNC_GRACE_PERIOD = Duration.ofSeconds(10);
+
+    /** The time that registry-haproxy may take to resume reporting after its agent restarts. */
+    private static final Duration RESTART_GRACE_PERIOD = Duration.ofSeconds(30);
+
+    /** The interval at which registry-haproxy republishes an unchanged report. */
+    private static final Duration REPORT_INTERVAL = Duration.ofMinutes(1);
+
+    private static final JsonMapper MAPPER =
+            Json.mapper()
+                    .rebuild()
+                    .propertyNamingStrategy(PropertyNamingStrategies.LOWER_CAMEL_CASE)
+                    .build();
+
+    record Backend(
+            String service,
+            String datacenter,
+            String backup,
+            int up,
+            boolean stale,
+            int failedPercent,
+            List<String> failingServers,
+            List<Difference> differences) {}
+
+    record Difference(String server, String state, String reason) {}
+
+    /** Parses a KV entry. Returns an empty stream if the value is not a report. */
+    static Stream<HaproxyReport> of(KvPair pair) {
+        try {
+            byte[] value = pair.value() == null ? new byte[0] : pair.value();
+            if (Json.tree(value) instanceof ObjectNode json && json.hasNonNull("node")) {
+                json.put("reporting", pair.session() != null);
+                return Stream.of(MAPPER.treeToValue(json, HaproxyReport.class));
+            }
+        } catch (UncheckedIOException | JsonProcessingException notAReport) {
+            // Any client can write keys under the prefix, so ignore values that are not reports.
+        }
+        return Stream.of();
+    }
+
+    /** Returns the backends whose instances are in this datacenter. */
+    Stream<Backend> localBackends() {
+        return services.stream().filter(backend -> backend.datacenter().isEmpty());
+    }
+
+    /**
+     * Returns the problem of an HAProxy whose registry-haproxy process has stopped reporting. The
+     * result is empty if the report is too old, or while the process may still be reconnecting.
+     *
+     * @param serfHealth the serfHealth check of the node, or null if the node has left
+     * @param hostUnreachable whether the whole host, and not only its agent, is unreachable
+     */
+    Optional<Finding> findProblemWithoutReports(
+            @Nullable HealthCheck serfHealth, boolean hostUnreachable, Instant now) {
+        if (reportedAt == null || reportedAt.isBefore(now.minus(MAX_REPORT_AGE))) {
+            return Optional.empty();
+        }
+        if (hostUnreachable) {
+            Instant since = serfHealth == null ? reportedAt : serfHealth.since();
+            return problemOf(State.DOWN, Fault.HOST_UNREACHABLE, List.of(), since);
+        }
+        if (!isServing()) {
+            return reportedProblem();
+        }
+        Instant restarted =
+                serfHealth == null ? reportedAt.plus(REPORT_INTERVAL) : serfHealth.since();
+        return restarted != null && restarted.isAfter(now.minus(RESTART_GRACE_PERIOD))
+                ? Optional.empty()
+                : problemOf(State.DEGRADED, Fault.NOT_REPORTING, List.of(), reportedAt);
+    }
+
+    private boolean isServing() {
+        return problem == null || serving;
+    }
+
+    private Optional<Finding> reportedProblem() {
+        State state = isServing() ? State.DEGRADED : State.DOWN;
+        return problemOf(
+                state, Fault.REPORTED_PROBLEM, List.of(String.valueOf(problem)), problemSince);
+    }
+
+    private Optional<Finding> problemOf(
+            State state, Fault type, Collection<String> details, @Nullable Instant since) {
+        String message = HealthMessages.haproxy(node, type, details);
+        return Optional.of(Finding.of(state, Subject.HAPROXY, node, message, since));
+    }
+
+    /**
+     * Returns the most important problem in a current report, if there is one.
+     *
+     * @param serviceHealth the health of each service, by case-folded name
+     */
+    Optional<Finding> findProblem(Map<String, Finding> serviceHealth, Instant now) {
+        State unavailableState = State.DEGRADED;
+        List<String> unavailable = new ArrayList<>();
+        List<String> differing = new ArrayList<>();
+        for (Backend backend : services) {
+            boolean isLocal = backend.datacenter().isEmpty();
+            Finding service = isLocal ? serviceHealth.get(Keys.fold(backend.service())) : null;
+            if (service != null && service.state() == State.DOWN || !backend.backup().isEmpty()) {
+                continue; // The service itself is reported as down, or a backup is serving it.
+            }
+            if (backend.up() == 0 && !backend.stale()) {
+                unavailable.add(
+                        HealthMessages.unavailableBackend(backend, service != null || !isLocal));
+                if (service != null
+                        || backend.failedPercent() >= HealthEvaluator.DOWN_FAILURE_PERCENT) {
+                    unavailableState = State.DOWN;
+                }
+            } else if (backend.stale() || !backend.differences().isEmpty()) {
+                differing.add(HealthMessages.backendName(backend));
+            }
+        }
+        Map<String, Instant> expired = new LinkedHashMap<>(expiringCertificates);
+        expired.values().removeIf(expiry -> !expiry.isBefore(now));
+        if (!isServing()) {
+            return reportedProblem();
+        } else if (!expired.isEmpty()) {
+            return problemOf(State.DOWN, Fault.CERTIFICATE_EXPIRED, expired.keySet(), null);
+        } else if (!unavailable.isEmpty()) {
+            return problemOf(unavailableState, Fault.NO_INSTANCE, unavailable, null);
+        } else if (problem != null) {
+            return reportedProblem();
+        } else if (!differing.isEmpty()) {
+            return problemOf(State.DEGRADED, Fault.BACKENDS_DIFFER, differing, null);
+        } else if (!expiringCertificates.isEmpty()) {
+            return problemOf(
+                    State.DEGRADED,
+                    Fault.CERTIFICATE_EXPIRING,
+                    expiringCertificates.keySet(),
+                    null);
+        }
+        return inSync || reportedAt == null || !reportedAt.isBefore(now.minus(SYNC_GRACE_PERIOD))
+                ? Optional.empty()
+                : problemOf(State.DEGRADED, Fault.OUT_OF_SYNC, List.of(), reportedAt);
+    }
+}

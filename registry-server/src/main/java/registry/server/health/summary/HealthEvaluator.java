@@ -1,0 +1,466 @@
+package registry.server.health.summary;
+
+import static registry.api.HealthSummary.State.DEGRADED;
+import static registry.api.HealthSummary.State.DOWN;
+import static registry.api.HealthSummary.State.FLAPPING;
+import static registry.api.HealthSummary.State.HEALTHY;
+import static registry.api.HealthSummary.State.MAINTENANCE;
+import static registry.api.HealthSummary.State.UNKNOWN;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import registry.api.HealthChange;
+import registry.api.HealthCheck;
+import registry.api.HealthSummary;
+import registry.api.HealthSummary.Cause;
+import registry.api.HealthSummary.Finding;
+import registry.api.HealthSummary.Subject;
+import registry.server.catalog.CatalogTable;
+import registry.server.catalog.HealthHistoryTable;
+import registry.server.catalog.Instance;
+import registry.server.health.summary.HaproxyReport.Backend;
+import registry.server.kv.KvTable;
+import registry.server.state.Keys;
+import registry.server.state.State;
+
+/**
+ * Computes the health summary of one snapshot of the state, from the point of view of the clients
+ * of the services. The snapshot contains only the rows that the caller's token can read.
+ *
+ * <ol>
+ *   <li>Each instance takes the condition of its worst check, including the checks of its node.
+ *   <li>A service is down if no instance is usable. Otherwise it is flapping if an instance is
+ *       flapping, in maintenance if maintenance is the only problem, and degraded if any other
+ *       check is critical or warning.
+ *   <li>HAProxy's reports adjust the result. A service that is down is only degraded if HAProxy has
+ *       failed over to a backup, and failing requests make a service degraded or down even if its
+ *       checks are passing.
+ *   <li>The problems of the servers, HAProxy and the nodes are added, and the list is sorted by
+ *       severity.
+ * </ol>
+ */
+final class HealthEvaluator {
+    /** The KV prefix under which registry-haproxy publishes its status reports. */
+    static final String HAPROXY_REPORT_PREFIX = "registry-haproxy/";
+
+    /** A check with more status changes than this within {@link #FLAP_WINDOW} is flapping. */
+    private static final int MAX_STABLE_CHANGES = 4;
+
+    private static final Duration FLAP_WINDOW = Duration.ofMinutes(1);
+
+    /** A service is down if at least this percentage of its requests fail in HAProxy. */
+    static final int DOWN_FAILURE_PERCENT = 90;
+
+    /**
+     * The service of the servers. It is evaluated only on request, because {@link Servers} covers
+     * it.
+     */
+    private static final String CONSUL_SERVICE = "consul";
+
+    /** The reason why a voter is unavailable. */
+    enum Absence {
+        /** Gossip does not list the server as alive. */
+        UNREACHABLE,
+        /** A member with the server's name is alive, but it has a different ID. */
+        DATA_LOST,
+        /** The server is alive, but the leader has no connection to its server port. */
+        DISCONNECTED,
+        /** The server is alive and connected, but Autopilot reports it as unhealthy. */
+        UNHEALTHY
+    }
+
+    /**
+     * An unavailable voter.
+     *
+     * @param since when it became unavailable; {@link Instant#EPOCH} or earlier if unknown
+     */
+    record Absent(Absence reason, Instant since) {}
+
+    /**
+     * The Raft voters as seen by this server.
+     *
+     * @param hasLeader whether this server is the leader or is connected to it
+     * @param voters the number of voters; 0 before the cluster is bootstrapped
+     * @param unavailable the unavailable voters by name
+     * @param disconnected the addresses of live servers to which this server has no connection
+     */
+    record Servers(
+            boolean hasLeader,
+            int voters,
+            SortedMap<String, Absent> unavailable,
+            SortedSet<String> disconnected) {}
+
+    /** The failure rate of an HAProxy backend, and the backend servers that cause it. */
+    record Failing(String haproxyNode, int percent, List<String> servers) {}
+
+    private final State state;
+    private final Servers servers;
+    private final Set<String> unreachableHosts;
+    private final Instant now;
+    private final String requestedService;
+
+    /**
+     * The recent status changes of each flapping check, newest first. Registrations and
+     * deregistrations do not count, because replacing a host or restoring a snapshot registers
+     * checks again.
+     */
+    private final Map<String, List<HealthChange>> flappingChanges;
+
+    private final List<HaproxyReport> haproxyReports;
+
+    /** The backend with the highest failure rate for each service, by service name. */
+    private final Map<String, Failing> failingRequests = new HashMap<>();
+
+    private final Map<String, Finding> services = new TreeMap<>();
+
+    /** For each node, the services with an instance whose worst check is a check of the node. */
+    private final Map<String, TreeSet<String>> affectedServices = new HashMap<>();
+
+    /**
+     * @param unreachableHosts the failed members whose host does not respond either
+     * @param requestedService a service to include even if it is healthy, or an empty string
+     */
+    HealthEvaluator(
+            State state,
+            Servers servers,
+            Set<String> unreachableHosts,
+            Instant now,
+            String requestedService) {
+        this.state = state;
+        this.requestedService = requestedService;
+        this.servers = servers;
+        this.unreachableHosts = unreachableHosts;
+        this.now = now;
+        this.flappingChanges =
+                state.table(HealthHistoryTable.CHANGES).rows().descendingMap().values().stream()
+                        .takeWhile(change -> change.time().isAfter(now.minus(FLAP_WINDOW)))
+                        .filter(change -> !change.checkId().isEmpty())
+                        .filter(change -> !change.from().isEmpty() && !change.to().isEmpty())
+                        .collect(Collectors.groupingBy(c -> Keys.join(c.node(), c.checkId())));
+        flappingChanges.values().removeIf(each -> each.size() <= MAX_STABLE_CHANGES);
+        this.haproxyReports =
+                KvTable.list(state, HAPROXY_REPORT_PREFIX).stream()
+                        .flatMap(HaproxyReport::of)
+                        .toList();
+        for (HaproxyReport each : haproxyReports) {
+            each.localBackends()
+                    .filter(backend -> each.reporting() && backend.failedPercent() > 0)
+                    .forEach(backend ->
+                            failingRequests.merge(
+                                    backend.service(),
+                                    new Failing(
+                                            each.node(),
+                                            backend.failedPercent(),
+                                            backend.failingServers()),
+                                    (one, other) -> one.percent() < other.percent() ? other : one));
+        }
+        state.table(CatalogTable.INSTANCES)
+                .groups(CatalogTable.BY_NAME)
+                .forEach((name, instances) -> {
+                    if (!name.equals(CONSUL_SERVICE)
+                            || requestedService.equalsIgnoreCase(CONSUL_SERVICE)) {
+                        services.put(name, evaluateService(instances.values()));
+                    }
+                });
+    }
+
+    /**
+     * Returns the health summary.
+     *
+     * @param otherProblems problems from other sources, such as gossip and ACL replication
+     */
+    HealthSummary evaluate(List<Finding> otherProblems) {
+        List<Finding> problems = new ArrayList<>(otherProblems);
+        if (!servers.hasLeader() || !servers.unavailable().isEmpty()) {
+            problems.add(serversProblem());
+        }
+        services.values().stream()
+                .filter(each ->
+                        each.state() != HEALTHY || each.name().equalsIgnoreCase(requestedService))
+                .forEach(problems::add);
+        for (HaproxyReport each : haproxyReports) {
+            HealthCheck serfHealth =
+                    CatalogTable.check(state, each.node(), HealthCheck.SERF_HEALTH);
+            (each.reporting()
+                            ? each.findProblem(services, now)
+                            : each.findProblemWithoutReports(
+                                    serfHealth, unreachableHosts.contains(each.node()), now))
+                    .ifPresent(problems::add);
+        }
+        state.table(CatalogTable.NODES)
+                .rows()
+                .forEach((key, node) -> nodeProblem(key, node.node()).ifPresent(problems::add));
+        problems.sort(
+                Comparator.comparing(Finding::state)
+                        .thenComparing(Finding::kind)
+                        .thenComparingDouble(this::healthyFraction));
+        boolean complete = !state.hasHidden();
+        HealthSummary.State worst = problems.isEmpty() ? HEALTHY : problems.getFirst().state();
+        return new HealthSummary(
+                worst == HEALTHY && !complete ? UNKNOWN : worst,
+                HealthMessages.headline(problems, complete, services.size()),
+                servers.hasLeader(),
+                complete,
+                services.size(),
+                problems);
+    }
+
+    /** Returns the fraction of instances that are healthy, or 0 if requests are failing. */
+    private double healthyFraction(Finding problem) {
+        return failingRequests.containsKey(problem.name())
+                ? 0
+                : (double) problem.healthy() / Math.max(1, problem.instances());
+    }
+
+    private Finding serversProblem() {
+        Instant since =
+                servers.unavailable().values().stream()
+                        .map(Absent::since)
+                        .filter(time -> time.isAfter(Instant.EPOCH))
+                        .max(Comparator.naturalOrder())
+                        .orElse(null);
+        List<Cause> causes =
+                (servers.hasLeader() ? servers.unavailable().keySet() : Set.<String>of())
+                        .stream()
+                                .map(name ->
+                                        CatalogTable.check(state, name, HealthCheck.SERF_HEALTH))
+                                .filter(check ->
+                                        check != null && condition(check) != CheckSeverity.NONE)
+                                .map(check -> cause(check, List.of()))
+                                .toList();
+        HealthSummary.State health = servers.hasLeader() ? DEGRADED : DOWN;
+        String message = HealthMessages.servers(servers);
+        return new Finding(health, Subject.SERVERS, "", message, since, 0, 0, false, causes);
+    }
+
+    /**
+     * The effect of a check on the instances that it applies to. A later constant takes precedence
+     * because it explains the earlier ones: on an unreachable node, other check results are
+     * irrelevant.
+     */
+    enum CheckSeverity {
+        NONE,
+        WARNING,
+        FLAPPING,
+        /** Flapping and currently critical. */
+        FLAPPING_CRITICAL,
+        CRITICAL,
+        MAINTENANCE,
+        UNREACHABLE;
+
+        boolean isFlapping() {
+            return this == FLAPPING || this == FLAPPING_CRITICAL;
+        }
+
+        boolean isWorseThan(CheckSeverity other) {
+            return compareTo(other) > 0;
+        }
+    }
+
+    private CheckSeverity condition(HealthCheck check) {
+        boolean critical = check.status().equals(HealthCheck.CRITICAL);
+        if (critical && check.checkId().equals(HealthCheck.SERF_HEALTH)) {
+            return CheckSeverity.UNREACHABLE;
+        } else if (critical && check.isMaintenance()) {
+            return CheckSeverity.MAINTENANCE;
+        } else if (!flappingChangesOf(check).isEmpty()) {
+            return critical ? CheckSeverity.FLAPPING_CRITICAL : CheckSeverity.FLAPPING;
+        } else if (critical) {
+            return CheckSeverity.CRITICAL;
+        }
+        return check.status().equals(HealthCheck.PASSING)
+                ? CheckSeverity.NONE
+                : CheckSeverity.WARNING;
+    }
+
+    private List<HealthChange> flappingChangesOf(HealthCheck check) {
+        return flappingChanges.isEmpty()
+                ? List.of()
+                : flappingChanges.getOrDefault(Keys.join(check.node(), check.checkId()), List.of());
+    }
+
+    /** Returns the first of the worst checks, or null if all are passing and none is flapping. */
+    private @Nullable HealthCheck worstCheck(Collection<HealthCheck> checks) {
+        return checks.stream()
+                .filter(check -> condition(check) != CheckSeverity.NONE)
+                .max(Comparator.comparing(this::condition))
+                .orElse(null);
+    }
+
+    private Finding evaluateService(Collection<Instance> instances) {
+        String name = instances.iterator().next().service().service();
+        Map<HealthCheck, List<String>> causes = new HashMap<>();
+        List<CheckSeverity> conditions = new ArrayList<>();
+        for (Instance instance : instances) {
+            // Node checks come first so that they win a tie: they often cause the other failures.
+            var checks = new ArrayList<>(CatalogTable.nodeChecks(state, instance.node()));
+            checks.addAll(CatalogTable.ownChecks(state, instance));
+            HealthCheck worst = worstCheck(checks);
+            conditions.add(worst == null ? CheckSeverity.NONE : condition(worst));
+            if (worst != null) {
+                causes.computeIfAbsent(worst, _ -> new ArrayList<>()).add(instance.service().id());
+                if (worst.serviceId().isEmpty()) {
+                    affectedServices
+                            .computeIfAbsent(instance.node(), _ -> new TreeSet<>())
+                            .add(name);
+                }
+            }
+        }
+        int healthy = Collections.frequency(conditions, CheckSeverity.NONE);
+        HealthSummary.State health = serviceState(conditions);
+        Set<String> backups = health == DOWN ? backups(name) : Set.of();
+        if (!backups.isEmpty()) {
+            health = DEGRADED;
+        }
+        Failing failed = health == DOWN ? null : failingRequests.get(name);
+        if (failed != null) {
+            health = failed.percent() < DOWN_FAILURE_PERCENT ? DEGRADED : DOWN;
+        }
+        String message =
+                failed == null
+                        ? HealthMessages.service(name, health, conditions, backups)
+                        : HealthMessages.failingRequests(name, health, failed);
+        // A service is down since its last instance failed, but degraded since its first one did.
+        Comparator<Instant> earliest = Comparator.naturalOrder();
+        Instant since =
+                causes.keySet().stream()
+                        .map(HealthCheck::since)
+                        .filter(Objects::nonNull)
+                        .min(health == DOWN ? earliest.reversed() : earliest)
+                        .orElse(null);
+        int total = conditions.size();
+        // If only node checks affect the service, the problems of those nodes already name it.
+        boolean suppressed =
+                failed == null
+                        && backups.isEmpty()
+                        && health != DOWN
+                        && health != HEALTHY
+                        && causes.keySet().stream().allMatch(each -> each.serviceId().isEmpty());
+        return new Finding(
+                health,
+                Subject.SERVICE,
+                name,
+                message,
+                since,
+                healthy,
+                total,
+                suppressed,
+                topCauses(causes));
+    }
+
+    private static HealthSummary.State serviceState(List<CheckSeverity> instances) {
+        if (Collections.min(instances).isWorseThan(CheckSeverity.FLAPPING)) {
+            return DOWN;
+        } else if (instances.stream().anyMatch(CheckSeverity::isFlapping)) {
+            return FLAPPING;
+        } else if (Collections.max(instances) == CheckSeverity.NONE) {
+            return HEALTHY;
+        }
+        return instances.stream()
+                        .allMatch(each ->
+                                each == CheckSeverity.NONE || each == CheckSeverity.MAINTENANCE)
+                ? MAINTENANCE
+                : DEGRADED;
+    }
+
+    /**
+     * Returns the backups that HAProxy has failed over to for a service. The result is empty unless
+     * every backend of the service has failed over.
+     */
+    private Set<String> backups(String service) {
+        Set<String> backups =
+                haproxyReports.stream()
+                        .filter(HaproxyReport::reporting)
+                        .flatMap(HaproxyReport::localBackends)
+                        .filter(each -> each.service().equals(service))
+                        .map(Backend::backup)
+                        .collect(Collectors.toCollection(TreeSet::new));
+        return backups.contains("") ? Set.of() : backups;
+    }
+
+    private List<Cause> topCauses(Map<HealthCheck, List<String>> instances) {
+        return instances.entrySet().stream()
+                .sorted(
+                        Comparator.comparing((Map.Entry<HealthCheck, List<String>> each) ->
+                                        condition(each.getKey()).isWorseThan(CheckSeverity.WARNING))
+                                .thenComparing(each -> each.getValue().size())
+                                .thenComparing(each -> String.valueOf(each.getKey().since()))
+                                .reversed())
+                .limit(Finding.MAX_CAUSES)
+                .map(each -> cause(each.getKey(), each.getValue()))
+                .toList();
+    }
+
+    private Cause cause(HealthCheck check, List<String> instances) {
+        List<HealthChange> flaps = flappingChangesOf(check);
+        String output = check.isMaintenance() ? check.notes() : check.output();
+        if (!flaps.isEmpty() && check.status().equals(HealthCheck.PASSING)) {
+            output =
+                    flaps.stream()
+                            .filter(change -> !change.to().equals(HealthCheck.PASSING))
+                            .map(HealthChange::output)
+                            .findFirst()
+                            .orElse("");
+        }
+        return new Cause(
+                check.node(),
+                check.checkId(),
+                check.name(),
+                check.status(),
+                check.since(),
+                HealthChange.firstLine(output),
+                flaps.size(),
+                instances,
+                HealthMessages.remediation(check));
+    }
+
+    private boolean isDown(String service) {
+        Finding evaluated = services.get(Keys.fold(service));
+        return evaluated != null && evaluated.state() == DOWN;
+    }
+
+    /**
+     * Returns the problem of a node with a failing or flapping check, naming the affected services.
+     */
+    private Optional<Finding> nodeProblem(String key, String name) {
+        HealthCheck worst = worstCheck(CatalogTable.nodeChecks(state, key));
+        if (worst == null) {
+            return Optional.empty();
+        }
+        CheckSeverity condition = condition(worst);
+        Set<String> affected = affectedServices.getOrDefault(key, new TreeSet<>());
+        List<String> down = affected.stream().filter(this::isDown).toList();
+        List<String> reduced =
+                new ArrayList<>(condition == CheckSeverity.WARNING ? Set.of() : affected);
+        reduced.removeAll(down);
+        Cause cause = cause(worst, List.of());
+        return Optional.of(
+                new Finding(
+                        !down.isEmpty() ? DOWN : worst.isMaintenance() ? MAINTENANCE : DEGRADED,
+                        Subject.NODE,
+                        name,
+                        HealthMessages.node(name, condition, cause, down, reduced),
+                        worst.since(),
+                        0,
+                        0,
+                        // The problem of the servers already names an unavailable server.
+                        affected.isEmpty() && servers.unavailable().containsKey(name),
+                        List.of(cause)));
+    }
+}

@@ -1,0 +1,126 @@
+package registry.server.preparedquery;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
+import registry.api.HealthCheck;
+import registry.api.Node;
+import registry.api.PreparedQuery.ServiceQuery;
+import registry.api.ServiceEntry;
+import registry.api.compat.GoBool;
+import registry.rpc.ServerRequest;
+import registry.server.catalog.CatalogTable;
+import registry.server.catalog.Instance;
+import registry.server.catalog.InstanceSelector;
+import registry.server.rpc.ServerRoute;
+import registry.server.state.Keys;
+import registry.server.state.State;
+
+/** Which instances a query finds, and in which order. Source: Consul 1.9.8 */
+final class QueryExecutor {
+
+    private QueryExecutor() {}
+
+    /**
+     * The healthy instances that the query selects, in random order, those of the node {@code near}
+     * first.
+     *
+     * @param asked the client's address, and the limit
+     */
+    static List<ServiceEntry> run(State state, ServiceQuery query, ServerRequest asked) {
+        // Without a mesh no service has a proxy.
+        if (query.connect() || Boolean.TRUE.equals(GoBool.parse(asked.first("connect")))) {
+            return List.of();
+        }
+        Predicate<ServiceEntry> wanted = wanted(query);
+        List<ServiceEntry> found = new ArrayList<>();
+        for (Instance instance : CatalogTable.instancesOf(state, query.service())) {
+            ServiceEntry entry = CatalogTable.entry(state, instance);
+            if (wanted.test(entry)) {
+                found.add(entry);
+            }
+        }
+        Collections.shuffle(found, ThreadLocalRandom.current());
+        String near = near(state, query, asked);
+        int limit = limit(asked);
+        return InstanceSelector.nearFirst(near, found.stream(), entry -> entry.node().node())
+                .limit(limit > 0 ? limit : found.size())
+                .toList();
+    }
+
+    /** Parameters of the URL take precedence over the query. */
+    private static String near(State state, ServiceQuery query, ServerRequest asked) {
+        String near = asked.first("near").isEmpty() ? query.near() : asked.first("near");
+        return switch (near) {
+            case ServerRoute.AGENT -> asked.first(near);
+            case ServerRoute.ADDRESS -> nodeAt(state, asked.first(near));
+            default -> near;
+        };
+    }
+
+    private static String nodeAt(State state, String address) {
+        if (address.isEmpty()) {
+            return "";
+        }
+        return state.table(CatalogTable.NODES).rows().values().stream()
+                .filter(node -> node.address().equals(address))
+                .map(Node::node)
+                .findFirst()
+                .orElse("");
+    }
+
+    private static int limit(ServerRequest asked) {
+        String limit = asked.first("limit");
+        try {
+            return limit.isEmpty() ? 0 : Integer.parseInt(limit);
+        } catch (NumberFormatException e) {
+            throw ApiException.refused("Bad limit: \"%s\", expected a number", limit);
+        }
+    }
+
+    private static Predicate<ServiceEntry> wanted(ServiceQuery query) {
+        List<String> ignored = orEmpty(query.ignoreCheckIds());
+        Set<String> required = new HashSet<>();
+        Set<String> forbidden = new HashSet<>();
+        for (String tag : folded(orEmpty(query.tags()))) {
+            (tag.startsWith("!") ? forbidden : required).add(tag.replaceFirst("^!", ""));
+        }
+        Predicate<HealthCheck> fails =
+                check ->
+                        query.onlyPassing()
+                                ? !check.status().equals(HealthCheck.PASSING)
+                                : check.status().equals(HealthCheck.CRITICAL);
+        return entry -> {
+            Set<String> tags = folded(entry.service().tags());
+            return entry.checks().stream()
+                            .allMatch(c -> !fails.test(c) || ignored.contains(c.checkId()))
+                    && has(query.nodeMeta(), entry.node().meta())
+                    && has(query.serviceMeta(), entry.service().meta())
+                    && tags.containsAll(required)
+                    && Collections.disjoint(tags, forbidden);
+        };
+    }
+
+    private static List<String> orEmpty(@Nullable List<String> list) {
+        return list == null ? List.of() : list;
+    }
+
+    private static Set<String> folded(List<String> tags) {
+        return tags.stream().map(Keys::fold).collect(Collectors.toSet());
+    }
+
+    private static boolean has(
+            @Nullable Map<String, String> wanted, @Nullable Map<String, String> given) {
+        return wanted == null
+                || wanted.isEmpty()
+                || given != null && given.entrySet().containsAll(wanted.entrySet());
+    }
+}

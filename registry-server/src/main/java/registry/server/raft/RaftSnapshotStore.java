@@ -1,0 +1,300 @@
+package registry.server.raft;
+
+import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
+import com.alipay.sofa.jraft.error.RetryAgainException;
+import com.alipay.sofa.jraft.option.SnapshotCopierOptions;
+import com.alipay.sofa.jraft.storage.FileService;
+import com.alipay.sofa.jraft.storage.SnapshotStorage;
+import com.alipay.sofa.jraft.storage.SnapshotThrottle;
+import com.alipay.sofa.jraft.storage.io.LocalDirReader;
+import com.alipay.sofa.jraft.storage.snapshot.SnapshotCopier;
+import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
+import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
+import com.alipay.sofa.jraft.util.ByteBufferCollector;
+import com.google.protobuf.Message;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.common.os.DurableFiles;
+import registry.common.os.PrivateFiles;
+import registry.server.storage.DamagedDatabaseException;
+
+/**
+ * The two newest snapshots, as files {@code INDEX-TERM.snapshot}. When the newest turns out to be
+ * damaged, the older one and the log behind it, which is kept for that, give the same state.
+ */
+final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
+    private static final Logger LOG = LoggerFactory.getLogger(RaftSnapshotStore.class);
+    private static final String SUFFIX = ".snapshot";
+
+    /** Below the data directory. */
+    static final String DIRECTORY = "snapshots";
+
+    record Saved(Path file, SnapshotMeta meta, long bytes) {
+        long index() {
+            return meta.getLastIncludedIndex();
+        }
+    }
+
+    private final Path dir;
+    private final RaftLog store;
+    private final String raftId;
+    private volatile @Nullable Saved newest;
+
+    private RaftSnapshotStore(Path dir, RaftLog store, String raftId) {
+        this.dir = dir;
+        this.store = store;
+        this.raftId = raftId;
+    }
+
+    /**
+     * Opens the directory and looks for the newest good snapshot.
+     *
+     * @param isNew whether this server has only now got its Raft ID
+     * @throws IOException when the log does not reach back to it: what lies between them is lost
+     */
+    static RaftSnapshotStore open(Path dir, RaftLog store, String raftId, boolean isNew)
+            throws IOException {
+        PrivateFiles.createDirectory(dir);
+        RaftSnapshotStore snapshots = new RaftSnapshotStore(dir, store, raftId);
+        List<Path> damaged = new ArrayList<>();
+        for (Path file : files(dir)) {
+            Saved saved = snapshots.read(file, damaged);
+            if (saved == null) {
+                continue;
+            }
+            if (snapshots.newest == null) {
+                snapshots.newest = saved;
+            }
+            store.keepFrom(saved.index() + 1);
+        }
+        snapshots.checkReaches(damaged, isNew);
+        return snapshots;
+    }
+
+    private @Nullable Saved read(Path file, List<Path> damaged) throws IOException {
+        try {
+            SnapshotMeta meta = SnapshotFile.verify(file);
+            return new Saved(file, meta, Files.size(file));
+        } catch (IOException e) {
+            LOG.error(
+                    "a snapshot is damaged and not used: file={} error=\"{}\"",
+                    file,
+                    DurableFiles.reason(e));
+            damaged.add(file);
+            return null;
+        }
+    }
+
+    private void checkReaches(List<Path> damaged, boolean isNew) throws IOException {
+        Saved saved = newest;
+        if (isNew && (saved != null || !damaged.isEmpty())) {
+            throw new DamagedDatabaseException(
+                    "there are snapshots in \"%s\", but the Raft log is lost".formatted(dir));
+        }
+        long reached = saved == null ? 0 : saved.index();
+        if (store.getFirstLogIndex() > reached + 1) {
+            String why = damaged.isEmpty() ? " in \"" + dir + "\"" : ": damaged are " + damaged;
+            throw new DamagedDatabaseException(
+                    "the Raft log begins at entry %d, and there is no good snapshot up to there%s"
+                            .formatted(store.getFirstLogIndex(), why));
+        }
+    }
+
+    /** Newest first. */
+    static List<Path> files(Path dir) throws IOException {
+        List<Path> files = new ArrayList<>();
+        try (var listed = Files.newDirectoryStream(dir, "*" + SUFFIX)) {
+            listed.forEach(files::add);
+        }
+        files.sort((a, b) -> b.getFileName().compareTo(a.getFileName()));
+        return files;
+    }
+
+    @Nullable Saved newest() {
+        return newest;
+    }
+
+    @Override
+    public boolean setFilterBeforeCopyRemote() {
+        return false;
+    }
+
+    @Override
+    public void setSnapshotThrottle(SnapshotThrottle throttle) {}
+
+    @Override
+    public Writer create() {
+        return new Writer();
+    }
+
+    @Override
+    public @Nullable Reader open() {
+        Saved saved = newest;
+        return saved == null ? null : new Reader(saved);
+    }
+
+    @Override
+    public @Nullable SnapshotReader copyFrom(String uri, SnapshotCopierOptions options) {
+        throw new UnsupportedOperationException("only in steps");
+    }
+
+    @Override
+    public SnapshotCopier startToCopyFrom(String uri, SnapshotCopierOptions options) {
+        SnapshotDownloader fetch =
+                new SnapshotDownloader(uri, options, dir.resolve("fetching"), this::take);
+        fetch.start();
+        return fetch;
+    }
+
+    private Reader take(Path fetched) throws IOException {
+        SnapshotMeta meta = SnapshotFile.verify(fetched);
+        return new Reader(keep(fetched, meta, Files.size(fetched)));
+    }
+
+    private Saved keep(Path written, SnapshotMeta meta, long bytes) throws IOException {
+        long index = meta.getLastIncludedIndex();
+        long term = meta.getLastIncludedTerm();
+        Path file = dir.resolve("%020d-%020d%s".formatted(index, term, SUFFIX));
+        Files.move(written, file, StandardCopyOption.ATOMIC_MOVE);
+        DurableFiles.syncDirectory(dir);
+        Saved older = newest;
+        Saved saved = new Saved(file, meta, bytes);
+        newest = saved;
+        store.keepFrom((older == null ? 0 : older.index()) + 1);
+        prune(saved, older);
+        return saved;
+    }
+
+    /** Counts only verified files: a damaged one is not one of the two that are kept. */
+    private void prune(Saved newer, @Nullable Saved older) throws IOException {
+        for (Path file : files(dir)) {
+            if (!file.equals(newer.file()) && (older == null || !file.equals(older.file()))) {
+                Files.deleteIfExists(file);
+            }
+        }
+    }
+
+    final class Writer extends SnapshotWriter implements NoOpLifecycle {
+        private final Path file = dir.resolve("writing");
+        private long bytes;
+
+        /** Writes and syncs the state; it counts from {@link #close} on. Returns its length. */
+        long write(StateMachine.Snapshot state) throws IOException {
+            bytes = SnapshotFile.write(file, getCurrentMeta(), state);
+            return bytes;
+        }
+
+        @Override
+        public boolean saveMeta(SnapshotMeta meta) {
+            return meta.equals(getCurrentMeta());
+        }
+
+        @Override
+        public boolean addFile(String name, @Nullable Message meta) {
+            return true;
+        }
+
+        @Override
+        public boolean removeFile(String name) {
+            return true;
+        }
+
+        @Override
+        public void close() throws IOException {
+            close(false);
+        }
+
+        @Override
+        public void close(boolean keepDataOnError) throws IOException {
+            if (isOk() && bytes > 0) {
+                keep(file, getCurrentMeta(), bytes);
+            } else {
+                Files.deleteIfExists(file);
+            }
+        }
+
+        @Override
+        public String getPath() {
+            return file.toString();
+        }
+
+        @Override
+        public Set<String> listFiles() {
+            return Set.of();
+        }
+
+        @Override
+        public @Nullable Message getFileMeta(String name) {
+            return null;
+        }
+    }
+
+    final class Reader extends SnapshotReader implements NoOpLifecycle {
+        private final Saved saved;
+
+        /** By which a peer asks for the file. */
+        private long offer;
+
+        private Reader(Saved saved) {
+            this.saved = saved;
+        }
+
+        InputStream state() throws IOException {
+            return SnapshotFile.openState(saved.file());
+        }
+
+        long bytes() {
+            return saved.bytes();
+        }
+
+        @Override
+        public SnapshotMeta load() {
+            return saved.meta();
+        }
+
+        @Override
+        public String generateURIForCopy() {
+            var file =
+                    new LocalDirReader(dir.toString()) {
+                        @Override
+                        public int readFile(
+                                ByteBufferCollector into, String name, long offset, long most)
+                                throws IOException, RetryAgainException {
+                            String own = saved.file().getFileName().toString();
+                            return readFileWithMeta(into, own, null, offset, most);
+                        }
+                    };
+            offer = FileService.getInstance().addReader(file);
+            return SnapshotDownloader.uri(raftId, offer);
+        }
+
+        @Override
+        public void close() {
+            FileService.getInstance().removeReader(offer);
+        }
+
+        @Override
+        public String getPath() {
+            return saved.file().toString();
+        }
+
+        @Override
+        public Set<String> listFiles() {
+            return Set.of();
+        }
+
+        @Override
+        public @Nullable Message getFileMeta(String name) {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,91 @@
+package registry.server.raft;
+
+import com.alipay.sofa.jraft.error.RaftError;
+import com.alipay.sofa.jraft.option.CopyOptions;
+import com.alipay.sofa.jraft.option.SnapshotCopierOptions;
+import com.alipay.sofa.jraft.storage.snapshot.SnapshotCopier;
+import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
+import com.alipay.sofa.jraft.storage.snapshot.remote.RemoteFileCopier;
+import com.alipay.sofa.jraft.storage.snapshot.remote.Session;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import org.apache.commons.io.function.IOFunction;
+import org.jspecify.annotations.Nullable;
+
+/** Fetches a peer's snapshot, on a thread of its own; what came is verified before it counts. */
+final class SnapshotDownloader extends SnapshotCopier {
+    private final String uri;
+    private final SnapshotCopierOptions options;
+    private final Path file;
+    private final IOFunction<Path, SnapshotReader> taker;
+    private final Thread thread =
+            Thread.ofPlatform().daemon().name("raft-fetch").unstarted(this::fetch);
+
+    private volatile @Nullable SnapshotReader reader;
+
+    SnapshotDownloader(
+            String uri,
+            SnapshotCopierOptions options,
+            Path file,
+            IOFunction<Path, SnapshotReader> taker) {
+        // The engine wants a port behind the Raft ID.
+        this.uri = uri.replaceFirst("/([0-9]+)$", ":" + JraftNode.NO_PORT + "/$1");
+        this.options = options;
+        this.file = file;
+        this.taker = taker;
+    }
+
+    static String uri(String raftId, long offer) {
+        return "remote://" + raftId + "/" + offer;
+    }
+
+    @Override
+    public void start() {
+        thread.start();
+    }
+
+    private void fetch() {
+        var peer = new RemoteFileCopier();
+        try {
+            if (!peer.init(uri, null, options)) {
+                throw new IOException("no connection");
+            }
+            try (Session copy =
+                    peer.startCopyToFile("snapshot", file.toString(), new CopyOptions())) {
+                copy.join();
+                if (!copy.status().isOk()) {
+                    throw new IOException(copy.status().getErrorMsg());
+                }
+            }
+            try (var channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
+                channel.force(true);
+            }
+            reader = taker.apply(file);
+        } catch (IOException | InterruptedException | RuntimeException e) {
+            setError(RaftError.EINTERNAL, "fetching a snapshot failed: %s", e);
+        }
+    }
+
+    @Override
+    public void cancel() {
+        setError(RaftError.ECANCELED, "cancelled");
+        thread.interrupt();
+    }
+
+    @Override
+    public void join() throws InterruptedException {
+        thread.join();
+    }
+
+    @Override
+    public @Nullable SnapshotReader getReader() {
+        return reader;
+    }
+
+    @Override
+    public void close() {
+        thread.interrupt();
+    }
+}

@@ -1,0 +1,280 @@
+package registry.server.rpc;
+
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
+import registry.api.Member;
+import registry.common.net.IpAddresses;
+import registry.rpc.ApiResponse;
+import registry.rpc.Datacenters;
+import registry.rpc.Freshness;
+import registry.rpc.RemoteServer;
+import registry.rpc.RetryingServerClient;
+import registry.rpc.RpcTarget;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+import registry.rpc.transport.PeerDialer;
+import registry.rpc.transport.Protocol;
+import registry.rpc.transport.Transport;
+
+/**
+ * Routes the requests of this process and of client agents on a server.
+ *
+ * <ul>
+ *   <li>Writes and non-stale reads go to the leader. If the leader is unknown or unreachable, they
+ *       are relayed through another server.
+ *   <li>Stale reads are served locally, unless this server has fallen behind and another one is
+ *       {@linkplain Freshness#CURRENT current}.
+ * </ul>
+ */
+public final class LeaderForwarder extends RetryingServerClient {
+    private static final long MAX_PAUSE_MILLIS = 500;
+    private static final long CHECK_MILLIS = 200;
+
+    /** Catches the requests that were still on their way to the old leader at the first check. */
+    private static final int ABANDON_CHECKS = 3;
+
+    private final ServerClient local;
+    private final Transport transport;
+    private final String self;
+    private final Protocol protocol;
+    private final String nodeId;
+    private final Datacenters datacenters;
+    private final RpcTarget here;
+
+    /** The other voters and the leader, by RPC address. */
+    private final Map<String, OtherServer> others = new ConcurrentHashMap<>();
+
+    /** The server that serves stale reads while this one is behind; otherwise null. */
+    private volatile @Nullable OtherServer substitute;
+
+    /** Whether another server may lead one day: what only this one can apply needs no number. */
+    private volatile boolean hasOthers = true;
+
+    // Used by checkServers only.
+    private String seen = "";
+    private int checksToAbandon;
+
+    /** The connection to another server. */
+    private final class OtherServer {
+        /** Sends requests that the other server must handle itself. */
+        final RemoteServer direct;
+
+        /** Sends requests that the other server may forward to the leader. */
+        final RemoteServer relay;
+
+        /** The result of the last {@link #probe}. */
+        volatile boolean reportedCurrent;
+
+        OtherServer(String address) {
+            InetSocketAddress at = IpAddresses.socketAddress(address);
+            PeerDialer dialer = transport.dial("", protocol, () -> at, MAX_PAUSE_MILLIS);
+            direct = new RemoteServer(address, dialer, true);
+            relay = new RemoteServer(address, dialer, false);
+        }
+
+        void probe() {
+            direct.status(
+                    (status, _) -> reportedCurrent = status.freshness() == Freshness.CURRENT,
+                    () -> reportedCurrent = false);
+        }
+
+        boolean isCurrent() {
+            return reportedCurrent && direct.isConnected();
+        }
+    }
+
+    /**
+     * @param local the server of this process
+     * @param transport connects to the other servers
+     * @param address this server's own address, as {@code local} reports it when it leads
+     * @param datacenters the others
+     */
+    public LeaderForwarder(
+            ServerClient local,
+            Transport transport,
+            String nodeId,
+            String address,
+            Datacenters datacenters) {
+        this.local = local;
+        this.transport = transport;
+        this.self = address;
+        this.here = RpcTarget.local(local);
+        this.protocol = RpcServer.clientProtocol(nodeId, connection -> {});
+        this.nodeId = nodeId;
+        this.datacenters = datacenters;
+        start();
+    }
+
+    @Override
+    protected long checkServers(boolean quiet) {
+        List<String> voters = local.peers();
+        String leader = local.leader();
+        hasOthers = voters.size() > 1;
+        connect(voters, leader);
+        abandonFormerLeaders(leader);
+        boolean isCurrent = local.freshness() == Freshness.CURRENT;
+        if (isCurrent) {
+            substitute = null;
+            others.values().forEach(other -> other.reportedCurrent = false);
+        } else {
+            findSubstitute();
+        }
+        return quiet && isCurrent && checksToAbandon == 0 ? QUIET_CHECK_MILLIS : CHECK_MILLIS;
+    }
+
+    /**
+     * Connects to every voter in advance. A firewall that starts to block new connections then
+     * leaves this server able to reach any future leader, and to relay requests for others.
+     */
+    private void connect(List<String> voters, String leader) {
+        for (String voter : voters) {
+            if (!voter.equals(self)) {
+                others.computeIfAbsent(voter, OtherServer::new);
+            }
+        }
+        others.forEach((address, other) -> {
+            if (!voters.contains(address) && !address.equals(leader)) {
+                others.remove(address);
+                other.direct.close();
+            }
+        });
+    }
+
+    /** Retries pending requests after a leader change: the former leader may be frozen. */
+    private void abandonFormerLeaders(String leader) {
+        if (!leader.equals(seen)) {
+            seen = leader;
+            checksToAbandon = ABANDON_CHECKS;
+        }
+        if (checksToAbandon > 0 && !leader.isEmpty()) {
+            checksToAbandon--;
+            others.forEach((address, other) -> {
+                other.relay.abandon();
+                if (!address.equals(leader)) {
+                    other.direct.abandon();
+                }
+            });
+        }
+    }
+
+    /** Chooses a current server for stale reads, and moves the blocked ones to it. */
+    private void findSubstitute() {
+        others.values().forEach(OtherServer::probe);
+        OtherServer previous = substitute;
+        if (previous == null || !previous.isCurrent()) {
+            substitute =
+                    others.values().stream().filter(OtherServer::isCurrent).findAny().orElse(null);
+            if (previous != null) {
+                previous.direct.abandon();
+            }
+        }
+        if (substitute != null) {
+            local.abandonBlockedReads();
+        }
+    }
+
+    /** For the agents and servers of this datacenter. */
+    public Protocol service() {
+        return new RpcServer(local, this, () -> null, datacenters).service(nodeId);
+    }
+
+    /**
+     * For the servers of other datacenters; what they ask is never sent on to a third one.
+     *
+     * @param self this server as they show it
+     */
+    public Protocol farService(String datacenter, Supplier<Member> self) {
+        return new RpcServer(local, this, self::get, Datacenters.NONE).farService(datacenter);
+    }
+
+    @Override
+    public @Nullable ApiResponse readNow(ServerRequest request) {
+        return request.datacenter().isEmpty() && substitute == null ? local.readNow(request) : null;
+    }
+
+    @Override
+    public List<String> datacenters() {
+        return datacenters.names();
+    }
+
+    @Override
+    public String leader() {
+        return local.leader();
+    }
+
+    @Override
+    public List<String> peers() {
+        return local.peers();
+    }
+
+    @Override
+    public void close() {
+        super.close();
+        others.values().forEach(other -> other.direct.close());
+    }
+
+    @Override
+    protected RpcTarget pick(boolean stale, @Nullable RpcTarget failed) {
+        OtherServer current = substitute;
+        if (stale && current != null && current.direct != failed) {
+            return current.direct;
+        }
+        String leader = local.leader();
+        if ((stale && failed != here) || leader.equals(self)) {
+            return here;
+        }
+        if (leader.isEmpty()) {
+            return anyRelay().orElse(here);
+        }
+        // The first attempt always goes to the leader. A relayed request gets only one attempt, so
+        // servers that cannot reach the leader do not relay it in a loop.
+        RemoteServer direct = others.computeIfAbsent(leader, OtherServer::new).direct;
+        return direct == failed && !direct.isConnected() ? anyRelay().orElse(direct) : direct;
+    }
+
+    /** Returns a random connected server, which may be able to reach the leader. */
+    private Optional<RpcTarget> anyRelay() {
+        List<RemoteServer> relays =
+                others.values().stream()
+                        .map(other -> other.relay)
+                        .filter(RemoteServer::isConnected)
+                        .toList();
+        return relays.isEmpty()
+                ? Optional.empty()
+                : Optional.of(relays.get(ThreadLocalRandom.current().nextInt(relays.size())));
+    }
+
+    @Override
+    public ApiResponse read(ServerRequest request, int holdMillis) throws InterruptedException {
+        if (!request.datacenter().isEmpty()) {
+            RetryingServerClient there = datacenters.in(request.datacenter());
+            return there.read(request.in(""), holdMillis);
+        }
+        // Who waits for no leader may have sent it on because none is heard: it is not sent back.
+        return holdMillis == 0 && local.leader().isEmpty()
+                ? local.read(request)
+                : super.read(request, holdMillis);
+    }
+
+    @Override
+    protected ApiException noServer() {
+        return ApiException.noLeader();
+    }
+
+    @Override
+    protected int patienceMillis() {
+        return 0;
+    }
+
+    @Override
+    protected boolean needsWriteIds() {
+        return hasOthers;
+    }
+}

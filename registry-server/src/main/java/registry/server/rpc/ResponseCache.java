@@ -1,0 +1,67 @@
+package registry.server.rpc;
+
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import registry.common.util.BoundedCache;
+import registry.rpc.ApiResponse;
+import registry.rpc.ServerRequest;
+import registry.rpc.StreamingBody;
+import registry.server.acl.policy.CompiledPolicy;
+
+/**
+ * Caches responses by request and by the caller's ACL rules. An entry is valid while the index of
+ * its {@link ReadPlan} is unchanged. The cache is bounded in bytes, requests included.
+ */
+public final class ResponseCache {
+    private record Key(
+            String method, String name, Map<String, List<String>> params, CompiledPolicy rules) {}
+
+    private record Entry(long index, ApiResponse answer) {}
+
+    /** About a hundred instances or keys. */
+    private static final int SHORT = 64 << 10;
+
+    /** What is kept of a large answer: only that it is one, not the state it reads. */
+    private static final StreamingBody LARGE =
+            out -> {
+                throw new IllegalStateException("not kept");
+            };
+
+    private final long maxEntryBytes;
+    private final BoundedCache<Key, Entry> entries;
+
+    ResponseCache(long maxBytes) {
+        maxEntryBytes = maxBytes / 4;
+        entries = new BoundedCache<>(maxBytes);
+    }
+
+    @Nullable ApiResponse get(ServerRequest request, CompiledPolicy rules, long index) {
+        Entry entry = entries.get(key(request, rules));
+        return entry == null || entry.index != index ? null : entry.answer;
+    }
+
+    void put(ServerRequest request, CompiledPolicy rules, long index, ApiResponse answer) {
+        long bytes = request.heapBytes() + answer.body().length;
+        if (bytes <= maxEntryBytes) {
+            ApiResponse cached = answer.content() == null ? answer : answer.withContent(LARGE);
+            entries.put(key(request, rules), new Entry(index, cached), bytes);
+        }
+    }
+
+    /** Whether the last answer to a read was short, whatever its index. */
+    boolean isShort(ServerRequest request, CompiledPolicy rules) {
+        Entry entry = entries.get(key(request, rules));
+        return entry != null
+                && entry.answer.content() == null
+                && entry.answer.body().length <= SHORT;
+    }
+
+    public void clear() {
+        entries.clear();
+    }
+
+    private static Key key(ServerRequest request, CompiledPolicy rules) {
+        return new Key(request.method(), request.name(), request.params(), rules);
+    }
+}

@@ -1,0 +1,383 @@
+package registry.server.rpc;
+
+import java.nio.BufferUnderflowException;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.api.ApiException;
+import registry.api.Member;
+import registry.common.limit.ClientQuota;
+import registry.common.limit.FairScheduler;
+import registry.rpc.ApiResponse;
+import registry.rpc.ChunkWriter;
+import registry.rpc.Datacenters;
+import registry.rpc.RemoteServer;
+import registry.rpc.RetryingServerClient;
+import registry.rpc.RpcCodec;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+import registry.rpc.StreamingBody;
+import registry.rpc.WriteContext;
+import registry.rpc.encryption.Admission.Role;
+import registry.rpc.transport.PeerConnection;
+import registry.rpc.transport.Protocol;
+
+/**
+ * Answers requests of agents and other servers. Each read that waits has a virtual thread, which is
+ * interrupted when the caller cancels it or the connection ends.
+ */
+public final class RpcServer implements PeerConnection.Handler {
+    /** RPC's byte in the handshake. */
+    public static final byte SERVICE = 2;
+
+    /** The same between datacenters, whose names are the IDs in the handshake. */
+    private static final byte FAR_SERVICE = 3;
+
+    private static final Logger log = LoggerFactory.getLogger(RpcServer.class);
+    private static final int MAX_FRAME_BYTES = 32 << 20;
+    private static final int MAX_QUEUE_BYTES = 48 << 20;
+    private static final int MAX_CALLS = 4096;
+
+    private static final Executor WRITE_THREADS =
+            task -> Thread.ofVirtual().name("rpc-call").start(task);
+    private static final Executor READ_THREADS =
+            task -> Thread.ofVirtual().name("rpc-read").start(task);
+
+    /** Longer answers are sent in pieces, to those that know how to fetch them. */
+    private static final int MAX_WHOLE = 32 << 10;
+
+    private final ServerClient local;
+    private final RetryingServerClient router;
+    private final Supplier<@Nullable Member> self;
+    private final Datacenters datacenters;
+    private final Semaphore calls = new Semaphore(MAX_CALLS);
+
+    /** Those that are not answered at once, by the caller's numbers for them. */
+    private final Map<PeerConnection, Map<Long, RemoteRead>> reads = new ConcurrentHashMap<>();
+
+    /**
+     * @param local answers what was forwarded already
+     * @param router answers everything else
+     * @param self this server as other datacenters show it; null for its own agents
+     * @param datacenters what is for others is sent there
+     */
+    RpcServer(
+            ServerClient local,
+            RetryingServerClient router,
+            Supplier<@Nullable Member> self,
+            Datacenters datacenters) {
+        this.self = self;
+        this.datacenters = datacenters;
+        this.local = local;
+        this.router = router;
+    }
+
+    Protocol service(String nodeId) {
+        return protocol(SERVICE, nodeId, this);
+    }
+
+    /** For the servers of other datacenters. */
+    Protocol farService(String datacenter) {
+        return protocol(FAR_SERVICE, datacenter, this);
+    }
+
+    /**
+     * For a process that sends requests.
+     *
+     * @param moved receives a connection when it begins and when it ends; must not block
+     */
+    public static Protocol clientProtocol(String nodeId, Consumer<PeerConnection> moved) {
+        return protocol(SERVICE, nodeId, new Caller(moved));
+    }
+
+    /**
+     * The same for a server that asks those of other datacenters.
+     *
+     * @param datacenter this server's own
+     */
+    public static Protocol farClientProtocol(String datacenter, Consumer<PeerConnection> moved) {
+        return protocol(FAR_SERVICE, datacenter, new Caller(moved));
+    }
+
+    private record Caller(Consumer<PeerConnection> moved) implements PeerConnection.Handler {
+        @Override
+        public void request(PeerConnection.Request request) {
+            request.refuse("no requests on this connection");
+        }
+
+        @Override
+        public void opened(PeerConnection peerConnection) {
+            moved.accept(peerConnection);
+        }
+
+        @Override
+        public void closed(PeerConnection peerConnection) {
+            moved.accept(peerConnection);
+        }
+    }
+
+    private static Protocol protocol(byte id, String self, PeerConnection.Handler handler) {
+        return new Protocol(
+                id,
+                self,
+                handler,
+                MAX_FRAME_BYTES,
+                MAX_QUEUE_BYTES,
+                Thread.ofVirtual().name("rpc-connection-", 0).factory(),
+                id == SERVICE ? Role.CLIENT : Role.FEDERATED,
+                id == SERVICE);
+    }
+
+    @Override
+    public int maxRequestBytes() {
+        return RpcCodec.MAX_REQUEST_BYTES;
+    }
+
+    @Override
+    public void opened(PeerConnection peerConnection) {
+        reads.put(peerConnection, new ConcurrentHashMap<>());
+    }
+
+    @Override
+    public void closed(PeerConnection peerConnection) {
+        Map<Long, RemoteRead> running = reads.remove(peerConnection);
+        if (running != null) {
+            running.values().forEach(RemoteRead::drop);
+        }
+    }
+
+    @Override
+    public void request(PeerConnection.Request request) {
+        try {
+            switch (request.type()) {
+                case RpcCodec.PIECE -> piece(request);
+                case RpcCodec.DROP -> {
+                    RemoteRead read = running(request, RpcCodec.number(request.body()));
+                    if (read != null) {
+                        read.drop();
+                    }
+                    request.reply(new byte[0]);
+                }
+                case RpcCodec.STATUS ->
+                        request.reply(
+                                RpcCodec.status(
+                                        new RemoteServer.Status(
+                                                local.leader(),
+                                                local.peers(),
+                                                local.freshness(),
+                                                datacenters.names(),
+                                                self.get())));
+                case RpcCodec.ASK -> ask(request, RpcCodec.RpcRequest.of(request.body()));
+                default -> throw ApiException.badRequest("rpc: unknown type of request");
+            }
+        } catch (RpcCodec.MalformedFrameException | BufferUnderflowException e) {
+            request.reply(RpcCodec.error(ApiException.badRequest("rpc: malformed request")));
+        } catch (ApiException e) {
+            request.reply(RpcCodec.error(e));
+        }
+    }
+
+    private void ask(PeerConnection.Request request, RpcCodec.RpcRequest ask) {
+        // What was sent on is answered by this server alone, so only servers may say so.
+        if (ask.forwarded() && !request.connection().isOfServer()) {
+            throw ApiException.badRequest("rpc: only servers send requests on");
+        }
+        if (!ask.request().datacenter().isEmpty()) {
+            // Refuses what is not sent on.
+            datacenters.in(ask.request().datacenter());
+        }
+        if (ask.request().isWrite()) {
+            write(request, ask);
+        } else {
+            read(request, ask);
+        }
+    }
+
+    /** The result of a task, or its error, as it is sent. */
+    private static byte[] answer(String method, Callable<byte[]> task) {
+        try {
+            return task.call();
+        } catch (ApiException e) {
+            return RpcCodec.error(e);
+        } catch (ExecutionException e) {
+            return RpcCodec.error(ApiException.of(e));
+        } catch (InterruptedException e) {
+            return RpcCodec.error(ClientQuota.exhausted());
+        } catch (Exception e) {
+            log.warn("a request failed: method={} error=\"{}\"", method, e.toString());
+            return RpcCodec.error(new ApiException(ApiException.Kind.INTERNAL, e.toString(), e));
+        }
+    }
+
+    private void write(PeerConnection.Request request, RpcCodec.RpcRequest ask) {
+        if (!calls.tryAcquire()) {
+            throw new ApiException(
+                    ApiException.Kind.OVERLOADED, "too many writes are waiting, try again later");
+        }
+        ServerRequest wanted = withAgent(request, ask);
+        FairScheduler.REQUESTS.execute(
+                wanted.client(),
+                WRITE_THREADS,
+                () -> {
+                    try {
+                        // The caller may have gone while this process was frozen.
+                        if (request.connection().isOpen()) {
+                            request.reply(answer(wanted.method(), () -> apply(ask, wanted)));
+                        }
+                    } finally {
+                        calls.release();
+                    }
+                });
+    }
+
+    /** Prefixes the request's client with the agent that sent it, unless a server already has. */
+    private static ServerRequest withAgent(
+            PeerConnection.Request request, RpcCodec.RpcRequest ask) {
+        ServerRequest sent = ask.request();
+        return ask.forwarded()
+                ? sent
+                : sent.askedBy(
+                        request.connection().host() + ReadThrottle.AGENT_SEPARATOR + sent.client());
+    }
+
+    private byte[] apply(RpcCodec.RpcRequest ask, ServerRequest wanted)
+            throws InterruptedException {
+        return RpcCodec.answer(WriteContext.as(ask.write(), () -> reply(ask, wanted)));
+    }
+
+    /** What was sent on is answered here. */
+    private ApiResponse reply(RpcCodec.RpcRequest ask, ServerRequest wanted)
+            throws InterruptedException {
+        return ask.forwarded() ? local.read(wanted) : router.read(wanted, ask.patienceMillis());
+    }
+
+    private void read(PeerConnection.Request request, RpcCodec.RpcRequest frame) {
+        ApiResponse now = (frame.forwarded() ? local : router).readNow(frame.request());
+        if (now != null && content(now, frame.request()) == null) {
+            request.reply(RpcCodec.answer(now));
+            return;
+        }
+        Map<Long, RemoteRead> running = reads.get(request.connection());
+        if (running == null) {
+            return;
+        }
+        ClientQuota.Permit permit =
+                ClientQuota.RPC_READS.tryTake(request.connection().address(), 1);
+        if (permit == null) {
+            throw new ApiException(
+                    ApiException.Kind.OVERLOADED, "too many reads are waiting, try again later");
+        }
+        var read = new RemoteRead(request, frame, running, permit);
+        running.put(frame.id(), read);
+        FairScheduler.REQUESTS.execute(read.wanted.client(), READ_THREADS, read);
+        if (!request.connection().isOpen()) {
+            read.drop();
+        }
+    }
+
+    private @Nullable RemoteRead running(PeerConnection.Request request, long id) {
+        Map<Long, RemoteRead> running = reads.get(request.connection());
+        return running == null ? null : running.get(id);
+    }
+
+    private void piece(PeerConnection.Request request) throws RpcCodec.MalformedFrameException {
+        RemoteRead read = running(request, RpcCodec.number(request.body()));
+        if (read == null) {
+            throw new ApiException(ApiException.Kind.INTERNAL, "rpc: no such answer");
+        }
+        Thread.ofVirtual().name("rpc-piece").start(() -> request.reply(read.piece()));
+    }
+
+    /** What is sent in pieces; null for a short answer. */
+    private static @Nullable StreamingBody content(ApiResponse reply, ServerRequest wanted) {
+        byte[] body = reply.body();
+        return reply.content() == null && wanted.streamed() && body.length > MAX_WHOLE
+                ? out -> out.write(body)
+                : reply.content();
+    }
+
+    /** A read that came over a connection, until all of its answer is sent. */
+    private final class RemoteRead implements Runnable {
+        private final PeerConnection.Request request;
+        private final long id;
+        private final ServerRequest wanted;
+        private final Map<Long, RemoteRead> running;
+        private final ClientQuota.Permit permit;
+
+        private final ChunkWriter pieces = new ChunkWriter();
+
+        // Each is interrupted when it is cancelled, but not any more when it has ended.
+        private final FutureTask<ApiResponse> reading;
+        private final FutureTask<Boolean> writing = new FutureTask<>(this::write, true);
+
+        /** What is sent in pieces; null for a short answer. Of the thread that reads. */
+        private @Nullable StreamingBody content;
+
+        /**
+         * @param running all of the connection by their numbers, this one until it has ended
+         * @param permit closed then
+         */
+        RemoteRead(
+                PeerConnection.Request request,
+                RpcCodec.RpcRequest frame,
+                Map<Long, RemoteRead> running,
+                ClientQuota.Permit permit) {
+            this.request = request;
+            this.permit = permit;
+            this.id = frame.id();
+            this.running = running;
+            wanted = withAgent(request, frame);
+            reading = new FutureTask<>(() -> reply(frame, wanted));
+        }
+
+        @Override
+        public void run() {
+            reading.run();
+            // This thread goes on to write to a connection that others use too.
+            Thread.interrupted();
+            if (!reading.isCancelled()) {
+                request.reply(answer(wanted.method(), this::begin));
+            }
+            writing.run();
+            end();
+        }
+
+        /** The answer, or the head of one whose content is fetched in pieces. */
+        private byte[] begin() throws ExecutionException, InterruptedException {
+            ApiResponse reply = reading.get();
+            content = content(reply, wanted);
+            return RpcCodec.answer(content == null ? reply : reply.withContent(content));
+        }
+
+        private void write() {
+            if (content != null) {
+                pieces.write(request.connection().address(), content);
+            }
+        }
+
+        private void end() {
+            running.remove(id, this);
+            permit.close();
+        }
+
+        byte[] piece() {
+            return answer(wanted.method(), () -> RpcCodec.piece(pieces.read()));
+        }
+
+        void drop() {
+            reading.cancel(true);
+            writing.cancel(true);
+            end();
+            request.refuse("dropped");
+        }
+    }
+}

@@ -1,0 +1,264 @@
+package registry.server.txn;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
+import registry.api.CatalogDeregistration;
+import registry.api.HealthCheck;
+import registry.api.KvPair;
+import registry.api.KvWrite;
+import registry.api.KvWrite.Verb;
+import registry.api.Node;
+import registry.api.NodeService;
+import registry.api.Txn;
+import registry.api.TxnResult;
+import registry.api.TxnResult.Failure;
+import registry.api.TxnResult.Row;
+import registry.server.catalog.CatalogChanges;
+import registry.server.catalog.CatalogTable;
+import registry.server.kv.KvChanges;
+import registry.server.kv.KvTable;
+import registry.server.state.Keys;
+import registry.server.state.Tx;
+
+/**
+ * Runs the steps of a transaction in order, each on the changes of those before it. All steps are
+ * tried so that all errors are reported together; after an error all changes are undone.
+ */
+final class TxnExecutor {
+    private final Tx tx;
+
+    private final List<Supplier<Stream<Row>>> results = new ArrayList<>();
+
+    private TxnExecutor(Tx tx) {
+        this.tx = tx;
+    }
+
+    static TxnResult run(Tx tx, Txn txn) {
+        var steps = new TxnExecutor(tx);
+        var failures = new ArrayList<Failure>();
+        for (int i = 0; i < txn.ops().size(); i++) {
+            try {
+                steps.run(txn.ops().get(i));
+                tx.settle();
+            } catch (ApiException e) {
+                failures.add(new Failure(i, e.text()));
+            }
+        }
+        if (failures.isEmpty()) {
+            // A flat map would hold all rows of a step.
+            return TxnResult.done(() ->
+                    steps.results.stream()
+                            .map(Supplier::get)
+                            .reduce(Stream.empty(), Stream::concat)
+                            .iterator());
+        }
+        tx.undo();
+        return TxnResult.failed(failures);
+    }
+
+    private void run(Txn.Op op) {
+        if (op.kv() != null) {
+            run(op.kv());
+        } else if (op.node() != null) {
+            Node node = op.node().node();
+            Node known = stored(node);
+            run(
+                    op.node().verb(),
+                    "node " + quoted(node.node()),
+                    node.modifyIndex(),
+                    () -> Optional.ofNullable(stored(node)).map(Row::of),
+                    changes -> changes.put(node),
+                    new CatalogDeregistration(
+                            "", known == null ? node.node() : known.node(), "", ""));
+        } else if (op.service() != null) {
+            String node = op.service().node();
+            NodeService service = op.service().service();
+            run(
+                    op.service().verb(),
+                    "service %s on node %s".formatted(quoted(service.id()), quoted(node)),
+                    service.modifyIndex(),
+                    () ->
+                            Optional.ofNullable(CatalogTable.instance(tx, node, service.id()))
+                                    .map(instance -> Row.of(instance.service())),
+                    changes -> changes.put(node, service),
+                    new CatalogDeregistration("", node, service.id(), ""));
+        } else if (op.check() != null) {
+            HealthCheck check = op.check().check();
+            String node = check.node();
+            run(
+                    op.check().verb(),
+                    "check %s on node %s".formatted(quoted(check.checkId()), quoted(node)),
+                    check.modifyIndex(),
+                    () ->
+                            Optional.ofNullable(CatalogTable.check(tx, node, check.checkId()))
+                                    .map(Row::of),
+                    changes -> changes.put(node, check),
+                    new CatalogDeregistration("", node, "", check.checkId()));
+        }
+    }
+
+    private void add(Row row) {
+        results.add(() -> Stream.of(row));
+    }
+
+    /**
+     * Does a step on a row of the catalogue.
+     *
+     * @param name of the row, for refusals
+     * @param expected the ModifyIndex for the verbs that compare; 0 for a row that must not be
+     *     there, which so can't be deleted
+     */
+    private void run(
+            String verb,
+            String name,
+            long expected,
+            Supplier<Optional<Row>> stored,
+            Consumer<CatalogChanges> put,
+            CatalogDeregistration target) {
+        Optional<Row> before = stored.get();
+        boolean deletes = verb.startsWith("delete");
+        if (verb.equals("get") && before.isEmpty()) {
+            throw ApiException.refused(name + " doesn't exist");
+        }
+        if (verb.endsWith("cas")
+                && (expected != before.map(Row::modifyIndex).orElse(0L)
+                        || deletes && before.isEmpty())) {
+            throw ApiException.refused(
+                    "failed to %s %s, index is stale", deletes ? "delete" : "set", name);
+        }
+        switch (verb) {
+            case "get" -> {}
+            case "set", "cas" -> put.accept(new CatalogChanges(tx));
+            case "delete", "delete-cas" -> {
+                // With an ID that nothing has, the target might be the whole node.
+                if (before.isPresent()) {
+                    new CatalogChanges(tx).deregister(target);
+                }
+            }
+            default -> {
+                String kind = name.substring(0, name.indexOf(' '));
+                throw ApiException.refused("unknown %s verb %s", kind, quoted(verb));
+            }
+        }
+        stored.get().ifPresent(this::add);
+    }
+
+    /** The node of the ID, when one is given, else of the name. */
+    private @Nullable Node stored(Node wanted) {
+        return wanted.id().isEmpty()
+                ? CatalogTable.node(tx, wanted.node())
+                : CatalogTable.nodeById(tx, wanted.id());
+    }
+
+    private void run(Txn.Kv op) {
+        String key = quoted(op.key());
+        switch (op.verb()) {
+            case "set" -> write(op, Verb.SET, "");
+            case "cas" ->
+                    write(op, Verb.CAS, "failed to set key %s, index is stale".formatted(key));
+            case "lock" -> {
+                requireSession(op);
+                Keys.requireUuid(op.session(), "failed session lookup");
+                write(
+                        op,
+                        Verb.LOCK,
+                        (KvTable.isDelayed(tx, op.key())
+                                        ? "failed to lock key %s due to lock delay"
+                                        : "failed to lock key %s, lock is already held")
+                                .formatted(key));
+            }
+            case "unlock" -> {
+                requireSession(op);
+                write(
+                        op,
+                        Verb.UNLOCK,
+                        "failed to unlock key %s, lock isn't held, or is held by another session"
+                                .formatted(key));
+            }
+            case "delete" -> apply(op, Verb.DELETE);
+            case "delete-tree" -> apply(op, Verb.DELETE_TREE);
+            case "delete-cas" -> {
+                if (!apply(op, Verb.DELETE_CAS)) {
+                    throw ApiException.refused("failed to delete key %s, index is stale", key);
+                }
+            }
+            case "get" -> add(Row.of(required(op, "")));
+            case "get-or-empty" -> {
+                KvPair pair = KvTable.get(tx, op.key());
+                add(Row.of(pair == null ? new KvPair(0, op.key(), 0, null, null, 0, 0) : pair));
+            }
+            case "get-tree" -> {
+                Collection<KvPair> pairs = KvTable.list(tx, op.key());
+                results.add(() -> pairs.stream().map(Row::of));
+            }
+            case "check-index" -> {
+                KvPair pair = required(op, "failed to check index, ");
+                if (pair.modifyIndex() != op.index()) {
+                    throw ApiException.refused(
+                            "failed index check for key %s, current modify index %d != %s",
+                            key, pair.modifyIndex(), Long.toUnsignedString(op.index()));
+                }
+                add(Row.of(pair.withoutValue()));
+            }
+            case "check-session" -> {
+                KvPair pair = required(op, "failed to check session, ");
+                String holder = pair.session() == null ? "" : pair.session();
+                if (!holder.equals(op.session())) {
+                    throw ApiException.refused(
+                            "failed session check for key %s, current session %s != %s",
+                            key, quoted(holder), quoted(op.session()));
+                }
+                add(Row.of(pair.withoutValue()));
+            }
+            case "check-not-exists" -> {
+                if (KvTable.get(tx, op.key()) != null) {
+                    throw ApiException.refused("key %s exists", key);
+                }
+            }
+            default -> throw ApiException.refused("unknown KV verb " + quoted(op.verb()));
+        }
+    }
+
+    private static void requireSession(Txn.Kv op) {
+        if (op.session().isEmpty()) {
+            throw ApiException.refused("missing session");
+        }
+    }
+
+    private KvPair required(Txn.Kv op, String doing) {
+        KvPair pair = KvTable.get(tx, op.key());
+        if (pair == null) {
+            throw ApiException.refused("%skey %s doesn't exist", doing, quoted(op.key()));
+        }
+        return pair;
+    }
+
+    /** The client knows the value that it writes: the result has none. */
+    private void write(Txn.Kv op, Verb verb, String otherwise) {
+        if (!apply(op, verb)) {
+            throw ApiException.refused(otherwise);
+        }
+        KvPair pair = KvTable.get(tx, op.key());
+        if (pair != null) {
+            add(Row.of(pair.withoutValue()));
+        }
+    }
+
+    private boolean apply(Txn.Kv op, Verb verb) {
+        String session = op.session().isEmpty() ? null : op.session();
+        return new KvChanges(tx)
+                .write(new KvWrite(verb, op.key(), op.value(), op.flags(), op.index(), session));
+    }
+
+    /** As Go's {@code %q} does for what is printable. */
+    private static String quoted(String text) {
+        return '"' + text.replace("\\", "\\\\").replace("\"", "\\\"") + '"';
+    }
+}

@@ -1,0 +1,185 @@
+package registry.server;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.rpc.TokenContext;
+import registry.server.acl.policy.DefaultPolicy;
+import registry.server.config.AclConfig;
+
+/** Reads with tokens whose rights change meanwhile. */
+class PermissionChangeTest {
+    private static final String NODES = "node_prefix \"\" { policy = \"read\" }\n";
+
+    @TempDir Path dataDir;
+    @AutoClose private TestServer test;
+
+    @BeforeEach
+    void start() {
+        test =
+                new TestServer(
+                        dataDir, new AclConfig(true, DefaultPolicy.DENY, "root", true, false));
+        await().ignoreExceptions()
+                .until(() ->
+                        test.text("GET /v1/acl/token/self", "", "token=root").contains("root"));
+        for (String service : List.of("one", "two", "shared")) {
+            register(service, 1);
+        }
+    }
+
+    private void register(String service, int port) {
+        TokenContext.as(
+                "root",
+                () ->
+                        test.register(
+                                """
+                                {"Node": "n-%s", "Address": "x", "Service": {"Service": "%s", "Port": %d}}
+                                """
+                                        .formatted(service, service, port)));
+    }
+
+    private static String services(String... names) {
+        var rules = new StringBuilder(NODES);
+        for (String name : names) {
+            rules.append("service \"%s\" { policy = \"read\" }%n".formatted(name));
+        }
+        return rules.toString();
+    }
+
+    private JsonNode write(String route, String id, Object body) {
+        return TokenContext.as("root", () -> test.write(route, id, body));
+    }
+
+    /**
+     * @param id empty for a new one
+     */
+    private String policy(String id, String name, String rules) {
+        String route = "PUT /v1/acl/policy" + (id.isEmpty() ? "" : "/");
+        return write(route, id, Map.of("Name", name, "Rules", rules)).path("ID").asText();
+    }
+
+    /** The accessor and the secret of a new token. */
+    private String[] token(String policy) {
+        var wanted = Map.of("Policies", List.of(Map.of("Name", policy)));
+        JsonNode made = write("PUT /v1/acl/token", "", wanted);
+        return new String[] {made.path("AccessorID").asText(), made.path("SecretID").asText()};
+    }
+
+    @Test
+    void aHeldReadIsAnsweredWhenItsOwnRightsChange() {
+        String id = policy("", "p", services("one"));
+        String[] token = token("p");
+        String secret = "token=" + token[1];
+        long index = test.index("GET /v1/catalog/services", "", secret);
+
+        TestServer.Pending held = test.park("GET /v1/catalog/services", "", index, secret);
+        policy("", "another", services("two"));
+        assertThat(held).isNotDone();
+        policy(id, "p", services("one", "shared"));
+        var more = TestServer.get(held);
+        assertThat(new String(more.body(), UTF_8)).contains("one", "shared").doesNotContain("two");
+        assertThat(more.index()).isGreaterThan(index);
+
+        // A change between two reads is not missed either.
+        policy(id, "p", services("one"));
+        var less = TestServer.get(test.park("GET /v1/catalog/services", "", more.index(), secret));
+        assertThat(new String(less.body(), UTF_8)).contains("one").doesNotContain("shared");
+
+        TestServer.Pending last = test.park("GET /v1/catalog/services", "", less.index(), secret);
+        write("DELETE /v1/acl/token/", token[0], "");
+        assertThatThrownBy(() -> TestServer.get(last)).hasRootCauseMessage("ACL not found");
+    }
+
+    @Test
+    void noAnswerHoldsWhatItsTokenMayNotSee() throws Exception {
+        askWhileRightsChange(2_000);
+    }
+
+    @Tag("soak")
+    @Test
+    void noneOfManyAnswersDoes() throws Exception {
+        askWhileRightsChange(200_000);
+    }
+
+    private void askWhileRightsChange(int questions) throws Exception {
+        String id = policy("", "first", services("one"));
+        policy("", "second", services("two"));
+        String[] secrets = {"token=" + token("first")[1], "token=" + token("second")[1]};
+
+        // Odd while the first token may see the shared service, or a change is under way.
+        var epoch = new AtomicInteger();
+        var running = new CompletableFuture<Void>();
+        Thread changes =
+                Thread.ofPlatform()
+                        .start(() -> {
+                            for (int i = 0; !running.isDone(); i++) {
+                                epoch.incrementAndGet();
+                                policy(id, "first", services("one", "shared"));
+                                register(i % 2 == 0 ? "shared" : "two", i);
+                                policy(id, "first", services("one"));
+                                epoch.incrementAndGet();
+                                register("one", i);
+                                Thread.onSpinWait();
+                            }
+                        });
+        var random = new Random(1);
+        List<String> reads =
+                List.of(
+                        "GET /v1/catalog/services",
+                        "GET /v1/internal/ui/services",
+                        "GET /v1/health/service/",
+                        "GET /v1/catalog/service/");
+        var leaks = new ArrayList<String>();
+        long index = 1;
+        try {
+            for (int i = 0; i < questions; i++) {
+                int who = random.nextInt(2);
+                String method = reads.get(random.nextInt(reads.size()));
+                boolean named =
+                        method.equals("GET /v1/health/service/")
+                                || method.equals("GET /v1/catalog/service/");
+                String name = named ? List.of("one", "two", "shared").get(random.nextInt(3)) : "";
+                int before = epoch.get();
+                var reply =
+                        random.nextInt(10) == 0
+                                ? TestServer.get(
+                                        test.ask(
+                                                TestServer.question(
+                                                        method,
+                                                        name,
+                                                        index,
+                                                        Duration.ofMillis(1),
+                                                        secrets[who])))
+                                : test.get(method, name, secrets[who]);
+                index = reply.index();
+                String body = new String(reply.body(), UTF_8);
+                boolean settled = before % 2 == 0 && before == epoch.get();
+                if (body.contains(who == 0 ? "\"two\"" : "\"one\"")
+                        || body.contains("\"shared\"") && (who == 1 || settled)) {
+                    leaks.add(method + " " + name + " " + who + ": " + body);
+                }
+            }
+        } finally {
+            running.complete(null);
+            changes.join();
+        }
+        assertThat(leaks).isEmpty();
+        assertThat(epoch.get()).isGreaterThan(10);
+    }
+}

@@ -1,0 +1,240 @@
+package registry.server.acl;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.api.AclReplication;
+import registry.api.ApiException;
+import registry.api.json.Json;
+import registry.rpc.Datacenters;
+import registry.rpc.RetryingServerClient;
+import registry.rpc.RpcTarget;
+import registry.rpc.ServerRequest;
+import registry.rpc.TokenContext;
+import registry.server.TestServer;
+import registry.server.acl.policy.DefaultPolicy;
+import registry.server.config.AclConfig;
+
+/** A datacenter that copies the tokens of another one. */
+final class AclReplicatorTest {
+    private static final String ROOT = "root";
+    private static final String RULES = "key_prefix \"\" { policy = \"read\" }";
+
+    @TempDir private Path primaryDir;
+    @TempDir private Path dataDir;
+    private TestServer there;
+    private TestServer here;
+    private Line line;
+
+    /** To the primary; it can be cut. */
+    private final class Line extends RetryingServerClient implements Datacenters {
+        private volatile boolean cut;
+
+        @Override
+        protected @Nullable RpcTarget pick(boolean stale, @Nullable RpcTarget failed) {
+            return cut ? null : RpcTarget.local(there.server);
+        }
+
+        @Override
+        protected long checkServers(boolean quiet) {
+            throw new UnsupportedOperationException();
+        }
+
+        @Override
+        protected ApiException noServer() {
+            return new ApiException(ApiException.Kind.UNREACHABLE, "cut");
+        }
+
+        @Override
+        protected int patienceMillis() {
+            return 0;
+        }
+
+        @Override
+        public RetryingServerClient in(String datacenter) {
+            return this;
+        }
+
+        @Override
+        public List<String> names() {
+            return List.of("dc0");
+        }
+    }
+
+    @BeforeEach
+    void start() {
+        there = server(primaryDir, ROOT);
+        here = server(dataDir, "");
+        line = new Line();
+    }
+
+    /** With the tokens that always exist. */
+    private static TestServer server(Path dataDir, String management) {
+        var config = new AclConfig(true, DefaultPolicy.DENY, management, true, false);
+        var server = new TestServer(dataDir, config);
+        await().ignoreExceptions()
+                .until(() ->
+                        server.get("GET /v1/acl/token/self", "", "token=" + management).found());
+        return server;
+    }
+
+    @AfterEach
+    void stop() {
+        here.close();
+        there.close();
+        line.close();
+    }
+
+    private void follow() {
+        here.server.follow(new PrimaryDatacenter("dc0", line, () -> ROOT));
+    }
+
+    private static JsonNode write(
+            TestServer at, String secret, String route, String id, Object body) {
+        return TokenContext.as(secret, () -> at.write(route, id, body));
+    }
+
+    private static String createPolicy(TestServer at, String secret, String name, String rules) {
+        var policy = Map.of("Name", name, "Rules", rules);
+        return write(at, secret, "PUT /v1/acl/policy", "", policy).path("ID").asText();
+    }
+
+    private static JsonNode createToken(
+            TestServer at, String secret, String policy, boolean local) {
+        var policies = List.of(Map.of("Name", policy));
+        var token = Map.of("Description", policy, "Policies", policies, "Local", local);
+        return write(at, secret, "PUT /v1/acl/token", "", token);
+    }
+
+    private static void deleteToken(TestServer at, JsonNode token) {
+        write(at, ROOT, "DELETE /v1/acl/token/", token.path("AccessorID").asText(), "");
+    }
+
+    /** What a secret may do here, by the name of its token. */
+    private boolean mayRead(String secret) {
+        try {
+            var read = ServerRequest.now("GET /v1/kv/", "a", Map.of()).withToken(secret);
+            return !here.server.read(read).found();
+        } catch (ApiException refused) {
+            assertThat(refused.kind()).isEqualTo(ApiException.Kind.FORBIDDEN);
+            return false;
+        } catch (InterruptedException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    private AclReplication status() {
+        JsonNode status = here.write("GET /v1/acl/replication", "", "");
+        return Json.read(Json.write(status), AclReplication.class);
+    }
+
+    @Test
+    void tokensOfThePrimaryCountHereAsLongAsTheyExist() {
+        createPolicy(there, ROOT, "app", RULES);
+        JsonNode old = createToken(there, ROOT, "app", false);
+        JsonNode local = createToken(there, ROOT, "app", true);
+        follow();
+        await().until(() -> mayRead(old.path("SecretID").asText()));
+        assertThat(mayRead(local.path("SecretID").asText())).isFalse();
+
+        // Made from here it counts at once.
+        JsonNode made = createToken(here, ROOT, "app", false);
+        assertThat(mayRead(made.path("SecretID").asText())).isTrue();
+        deleteToken(there, made);
+        await().until(() -> !mayRead(made.path("SecretID").asText()));
+        assertThatThrownBy(() -> here.write("PUT /v1/acl/bootstrap", "", Map.of()))
+                .hasMessage("the first token is created in datacenter dc0");
+    }
+
+    @Test
+    void aRefusalNamesTheToken() {
+        here.server.follow(new PrimaryDatacenter("dc0", line, () -> "made up"));
+        await().until(() ->
+                status().lastErrorMessage()
+                        .equals("acl.tokens.replication is refused: ACL not found"));
+    }
+
+    /** Consul lets the first request with any secret do everything. */
+    @Test
+    void whileThePrimaryIsAwayTheCopyDecides() {
+        createPolicy(there, ROOT, "app", RULES);
+        JsonNode known = createToken(there, ROOT, "app", false);
+        follow();
+        await().until(() -> mayRead(known.path("SecretID").asText()));
+        line.cut = true;
+
+        assertThat(mayRead("made up")).isFalse();
+        assertThat(mayRead(known.path("SecretID").asText())).isTrue();
+        assertThatThrownBy(() -> createToken(here, ROOT, "app", false))
+                .hasMessage("tokens, policies and roles are changed in datacenter dc0: cut");
+        JsonNode local = createToken(here, ROOT, "app", true);
+        assertThat(mayRead(local.path("SecretID").asText())).isTrue();
+        deleteToken(here, local);
+        assertThat(mayRead(local.path("SecretID").asText())).isFalse();
+    }
+
+    @Test
+    void whatWasMadeHereStaysUntilSomebodyDeletesIt() throws Exception {
+        here.close();
+        here = server(dataDir, "own");
+        String own = createPolicy(here, "own", "app", "");
+        createPolicy(here, "own", "other", RULES);
+        JsonNode mine = createToken(here, "own", "other", false);
+        createPolicy(there, ROOT, "app", RULES);
+        JsonNode token = createToken(there, ROOT, "app", false);
+        String secret = token.path("SecretID").asText();
+        follow();
+
+        await().until(() -> status().conflicts().size() == 2);
+        assertThat(status().conflicts())
+                .containsExactly(
+                        "policy \"app\": this datacenter has another one",
+                        "token %s \"app\": a policy or role of it is not copied"
+                                .formatted(token.path("AccessorID").asText()));
+        assertThat(mayRead(mine.path("SecretID").asText())).isTrue();
+        assertThat(mayRead(secret)).isFalse();
+
+        write(here, "own", "DELETE /v1/acl/policy/", own, "");
+        createPolicy(there, ROOT, "news", "");
+        await().until(() -> mayRead(secret));
+        await().until(() -> status().conflicts().isEmpty());
+        assertThat(mayRead(mine.path("SecretID").asText())).isTrue();
+    }
+
+    @Test
+    void aPrimaryWithAnotherHistoryTakesNothingAwayUntilItIsAccepted() throws Exception {
+        createPolicy(there, ROOT, "app", RULES);
+        JsonNode token = createToken(there, ROOT, "app", false);
+        String secret = token.path("SecretID").asText();
+        follow();
+        await().until(() -> mayRead(secret));
+
+        String refusal = "";
+        Path reset = primaryDir.resolve("acl-bootstrap-reset");
+        try {
+            there.write("PUT /v1/acl/bootstrap", "", Map.of());
+        } catch (ApiException e) {
+            refusal = e.text();
+        }
+        Files.writeString(reset, refusal.replaceAll("\\D", ""));
+        there.write("PUT /v1/acl/bootstrap", "", Map.of());
+        deleteToken(there, token);
+        await().until(() -> status().lastErrorMessage().contains("founded anew"));
+        assertThat(mayRead(secret)).isTrue();
+
+        assertThat(write(here, ROOT, "PUT /v1/acl/replication", "", "").asBoolean()).isTrue();
+        await().until(() -> !mayRead(secret));
+        await().until(() -> status().lastErrorMessage().isEmpty());
+    }
+}

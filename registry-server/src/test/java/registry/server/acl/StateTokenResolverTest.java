@@ -1,0 +1,42 @@
+package registry.server.acl;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.DefaultPolicy;
+import registry.server.acl.policy.Permission;
+import registry.server.acl.policy.Resource;
+import registry.server.state.State;
+
+final class StateTokenResolverTest {
+    @Test
+    void agentThatCannotBeTrustedHasTheRightsOfTheAnonymousToken() {
+        var tokens =
+                new StateTokenResolver(
+                        "dc1",
+                        DefaultPolicy.DENY,
+                        _ -> List.of(new StateTokenResolver.Claim("n1", "", false)));
+
+        assertThat(tokens.resolve(State.empty(), "announced").accessor())
+                .isEqualTo(Authorizer.ANONYMOUS);
+    }
+
+    /** As with Consul, where its agent has the rights of the anonymous token. */
+    @Test
+    void agentRegistersServicesWhileAllIsAllowed() {
+        Permission register = Permission.write(Resource.SERVICE, "web");
+
+        assertThat(agent(DefaultPolicy.ALLOW).allows(register)).isTrue();
+        assertThat(agent(DefaultPolicy.DENY).allows(register)).isFalse();
+    }
+
+    private static Authorizer agent(DefaultPolicy defaultPolicy) {
+        return new StateTokenResolver(
+                        "dc1",
+                        defaultPolicy,
+                        _ -> List.of(new StateTokenResolver.Claim("n1", "", true)))
+                .resolve(State.empty(), "announced");
+    }
+}

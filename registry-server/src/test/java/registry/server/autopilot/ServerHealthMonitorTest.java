@@ -1,0 +1,188 @@
+package registry.server.autopilot;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import registry.api.ApiException;
+import registry.api.AutopilotConfig;
+import registry.server.TestServer;
+import registry.server.leader.MembershipView;
+import registry.server.raft.Consensus;
+import registry.server.state.StateStore;
+import registry.server.state.StateWatches;
+import registry.server.state.Tx;
+
+/** The configuration of autopilot, and the health that it reports. */
+class ServerHealthMonitorTest {
+    private final Group group = new Group();
+    private final TestServer.FakeMembers members = new TestServer.FakeMembers();
+    private final StateStore store = new StateStore(new StateWatches(waiters -> {}));
+    private long index;
+    private final ServerHealthMonitor autopilot = autopilot(AutopilotConfig.DEFAULT);
+
+    private ServerHealthMonitor autopilot(AutopilotConfig config) {
+        return new ServerHealthMonitor(store, group, members, config, InstantSource.system());
+    }
+
+    /** The leader decides about the voters by what was written last. */
+    @Test
+    void theGroupFollowsWhatWasWritten() {
+        autopilot.run(1);
+        assertThat(group.configured).isEqualTo(AutopilotConfig.DEFAULT);
+        cas(config(false, 3), 0);
+        autopilot.run(1);
+        assertThat(group.configured.minQuorum()).isEqualTo(3);
+    }
+
+    private static AutopilotConfig config(boolean cleanup, long minQuorum) {
+        return new AutopilotConfig(
+                cleanup,
+                Duration.ofMillis(200),
+                250,
+                minQuorum,
+                Duration.ZERO,
+                "",
+                false,
+                "",
+                0,
+                0);
+    }
+
+    @Test
+    void casLooksAtTheIndexAndZeroMeansThatThereIsNone() {
+        AutopilotConfig next = config(false, 0);
+        assertThat(autopilot.config()).isEqualTo(AutopilotConfig.DEFAULT);
+        assertThat(cas(next, 1)).isFalse();
+        assertThat(cas(next, 0)).isTrue();
+        long first = index;
+        assertThat(autopilot.config()).isEqualTo(next.withIndexes(first, first));
+        assertThat(cas(next, 0)).isFalse();
+        assertThat(cas(next, first)).isTrue();
+        assertThat(autopilot.config()).isEqualTo(next.withIndexes(first, index));
+    }
+
+    private boolean cas(AutopilotConfig config, long cas) {
+        var tx = new Tx(store.current(), ++index, 0);
+        boolean written = new AutopilotTable.Write(config, AutopilotTable.Verb.CAS, cas).apply(tx);
+        store.commit(tx);
+        return written;
+    }
+
+    @Test
+    void healthTellsHowManyMayFail() {
+        for (String name : List.of("s1", "s2", "s3")) {
+            members.put(name, "10.0.0.1", 8300, MembershipView.State.ALIVE, name);
+        }
+        assertThat(autopilot.health().healthy()).isTrue();
+        assertThat(autopilot.health().failureTolerance()).isEqualTo(1);
+        group.silent.add("s2");
+        assertThat(autopilot.health().healthy()).isFalse();
+        assertThat(autopilot.health().failureTolerance()).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"s1", "s2"})
+    void serverWithStalledDiskIsUnhealthy(String stalled) {
+        for (String name : List.of("s1", "s2", "s3")) {
+            Map<String, String> facts =
+                    name.equals(stalled)
+                            ? Map.of(MembershipView.DISK_STALLED, "stalled")
+                            : Map.of();
+            members.put(name, "10.0.0.1", 8300, MembershipView.State.ALIVE, name, facts);
+        }
+
+        assertThat(autopilot.health().servers())
+                .filteredOn(server -> !server.healthy())
+                .extracting(AutopilotHealth.ServerHealth::name)
+                .containsExactly(stalled);
+        assertThat(autopilot.health().failureTolerance()).isZero();
+    }
+
+    /** Three voters, of whom the first leads. */
+    private static final class Group implements Consensus {
+        final List<String> silent = new ArrayList<>();
+        AutopilotConfig configured = AutopilotConfig.DEFAULT;
+
+        @Override
+        public List<FollowerProgress> progress() {
+            List<FollowerProgress> progress = new ArrayList<>();
+            for (Peer peer : peers()) {
+                boolean answers = !silent.contains(peer.node());
+                progress.add(new FollowerProgress(peer.node(), peer, answers, 10, 1, 100));
+            }
+            return progress;
+        }
+
+        @Override
+        public List<Peer> peers() {
+            List<Peer> peers = new ArrayList<>();
+            for (String name : List.of("s1", "s2", "s3")) {
+                peers.add(new Peer(name, name, "10.0.0.1:8300", name.equals("s1"), true));
+            }
+            return peers;
+        }
+
+        @Override
+        public void configure(AutopilotConfig config) {
+            configured = config;
+        }
+
+        @Override
+        public void removeVoter(String raftId) {
+            throw ApiException.refused("not here");
+        }
+
+        @Override
+        public void transferLeadership(String id) {
+            throw ApiException.refused("not here");
+        }
+
+        @Override
+        public CompletableFuture<Object> propose(byte[] command) {
+            throw new IllegalStateException("not here");
+        }
+
+        @Override
+        public CompletableFuture<Void> readIndex() {
+            return CompletableFuture.completedFuture(null);
+        }
+
+        @Override
+        public boolean isReadyLeader() {
+            return true;
+        }
+
+        @Override
+        public String leaderId() {
+            return "s1";
+        }
+
+        @Override
+        public String leaderAddress() {
+            return "10.0.0.1:8300";
+        }
+
+        @Override
+        public long lastContactMillis() {
+            return 0;
+        }
+
+        @Override
+        public SortedMap<String, String> stats() {
+            return new TreeMap<>();
+        }
+
+        @Override
+        public void close() {}
+    }
+}

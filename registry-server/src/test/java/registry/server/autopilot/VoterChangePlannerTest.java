@@ -1,0 +1,274 @@
+package registry.server.autopilot;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+import registry.api.AutopilotConfig;
+import registry.server.autopilot.ServerMetadata.BootstrapVote;
+import registry.server.leader.MembershipView;
+import registry.server.leader.MembershipView.State;
+import registry.server.raft.MemberChange;
+import registry.server.raft.MemberChange.AddLearner;
+import registry.server.raft.MemberChange.AddVoter;
+import registry.server.raft.MemberChange.RemoveLearner;
+import registry.server.raft.MemberChange.RemoveVoter;
+
+class VoterChangePlannerTest {
+    private static final Set<String> ABC = Set.of("a1", "b1", "c1");
+    private static final Duration STABLE = AutopilotConfig.DEFAULT.serverStabilizationTime();
+    private static final Duration DELAY = Duration.ofHours(72);
+
+    private static VoterChangePlanner.Candidate member(String raftId, State state) {
+        return member(raftId, state, "c1");
+    }
+
+    private static VoterChangePlanner.Candidate member(String raftId, State state, String cluster) {
+        String name = raftId.substring(0, 1);
+        return new VoterChangePlanner.Candidate(
+                new MembershipView.Peer(
+                        name,
+                        name,
+                        "127.0.0.1",
+                        true,
+                        8300,
+                        state,
+                        new TreeMap<>(),
+                        new TreeMap<>()),
+                new ServerMetadata(raftId, cluster, 3, BootstrapVote.NONE));
+    }
+
+    private static List<MemberChange> next(
+            VoterChangePlanner voters, VoterChangePlanner.Candidate... members) {
+        return voters.next(Arrays.asList(members), "c1", (raftId, name) -> raftId.startsWith(name));
+    }
+
+    /** What the leader a1 knows, some of it changed by a test. */
+    private static final class Group {
+        private final Set<String> voters;
+        private final Set<String> answering;
+        private final Map<String, Duration> silent = new HashMap<>();
+        private final Set<String> learners = new HashSet<>();
+        private final Map<String, Duration> ready = new HashMap<>();
+        private final Set<String> leavers = new HashSet<>();
+        private AutopilotConfig autopilot = AutopilotConfig.DEFAULT;
+
+        Group(Set<String> voters) {
+            this.voters = voters;
+            this.answering = new HashSet<>(voters);
+        }
+
+        /** Raft does not hear this voter. */
+        Group silent(String voter, Duration time) {
+            answering.remove(voter);
+            silent.put(voter, time);
+            return this;
+        }
+
+        Group leaves(String voter) {
+            leavers.add(voter);
+            return this;
+        }
+
+        Group learner(String raftId) {
+            learners.add(raftId);
+            return this;
+        }
+
+        Group ready(String learner, Duration time) {
+            ready.put(learner, time);
+            return learner(learner);
+        }
+
+        Group autopilot(boolean cleanup, long minQuorum, Duration stabilization) {
+            autopilot =
+                    new AutopilotConfig(
+                            cleanup,
+                            Duration.ofMillis(200),
+                            250,
+                            minQuorum,
+                            stabilization,
+                            "",
+                            false,
+                            "",
+                            0,
+                            0);
+            return this;
+        }
+
+        VoterChangePlanner facts() {
+            return new VoterChangePlanner(
+                    "a1", voters, answering, leavers, silent, learners, ready, autopilot, DELAY);
+        }
+
+        /** The living are alive in gossip, and so is every learner; the others failed. */
+        List<MemberChange> next(String... returned) {
+            List<VoterChangePlanner.Candidate> members = new ArrayList<>();
+            for (String voter : voters) {
+                boolean alive = answering.contains(voter) || List.of(returned).contains(voter);
+                members.add(member(voter, alive ? State.ALIVE : State.FAILED));
+            }
+            learners.forEach(learner -> members.add(member(learner, State.ALIVE)));
+            return VoterChangePlannerTest.next(
+                    facts(), members.toArray(VoterChangePlanner.Candidate[]::new));
+        }
+    }
+
+    private static Group group(String... voters) {
+        return new Group(Set.of(voters));
+    }
+
+    private static final Duration SHORT = STABLE.minusMillis(1);
+
+    @Test
+    void aNewcomerLearnsThenVotes() {
+        var newcomer = member("d1", State.ALIVE);
+        assertThat(next(new Group(ABC).facts(), newcomer)).containsExactly(new AddLearner("d1"));
+        assertThat(new Group(ABC).learner("d1").next()).isEmpty();
+        assertThat(new Group(ABC).ready("d1", SHORT).next()).isEmpty();
+        assertThat(new Group(ABC).ready("d1", STABLE).next()).containsExactly(new AddVoter("d1"));
+        assertThat(next(new Group(ABC).facts(), member("e1", State.ALIVE, "other"))).isEmpty();
+    }
+
+    @Test
+    void aNewcomerVotesAtOnceIfSoConfigured() {
+        Group group = new Group(ABC).autopilot(true, 0, Duration.ZERO);
+        assertThat(group.ready("d1", Duration.ZERO).next()).containsExactly(new AddVoter("d1"));
+    }
+
+    @Test
+    void aNewcomerTakesThePlaceOfADeadVoter() {
+        assertThat(new Group(ABC).silent("c1", STABLE).ready("d1", STABLE).next())
+                .containsExactly(new AddVoter("d1"), new RemoveVoter("c1"));
+        assertThat(
+                        group("a1", "b1", "c1", "d1", "e1")
+                                .silent("e1", STABLE)
+                                .ready("f1", STABLE)
+                                .next())
+                .containsExactly(new AddVoter("f1"), new RemoveVoter("e1"));
+    }
+
+    /** It may be back in a moment, and nothing is to be replaced then. */
+    @Test
+    void aNewcomerWaitsUntilAMissingVoterIsDeadOrBack() {
+        Group rebooting = new Group(ABC).silent("c1", SHORT).ready("d1", STABLE);
+        assertThat(rebooting.next()).isEmpty();
+        assertThat(rebooting.next("c1")).isEmpty();
+        assertThat(new Group(ABC).ready("d1", STABLE).next()).containsExactly(new AddVoter("d1"));
+        Group blocked = new Group(ABC).silent("c1", STABLE).ready("d1", STABLE);
+        assertThat(blocked.next("c1")).containsExactly(new AddVoter("d1"));
+        Group atOnce = new Group(ABC).autopilot(true, 0, Duration.ZERO);
+        assertThat(atOnce.silent("c1", Duration.ofSeconds(9)).ready("d1", STABLE).next()).isEmpty();
+    }
+
+    /** Gossip alone or Raft alone may be wrong: one port is blocked, or a process is frozen. */
+    @Test
+    void whoIsHeardByGossipOrRaftIsNotDead() {
+        Group four = group("a1", "b1", "c1", "d1").silent("d1", DELAY);
+        assertThat(four.next("d1")).isEmpty();
+        assertThat(next(group("a1", "b1", "c1", "d1").facts(), member("d1", State.FAILED)))
+                .isEmpty();
+    }
+
+    @Test
+    void aDeadVoterGoesByItselfWhereTheOthersNeedAsManyWithoutIt() {
+        assertThat(group("a1", "b1", "c1", "d1").silent("d1", STABLE).next())
+                .containsExactly(new RemoveVoter("d1"));
+        assertThat(group("a1", "b1", "c1", "d1").silent("d1", SHORT).next()).isEmpty();
+        assertThat(new Group(ABC).silent("c1", STABLE).next()).isEmpty();
+        assertThat(group("a1", "b1", "c1", "d1", "e1").silent("e1", STABLE).next()).isEmpty();
+    }
+
+    /** Whoever of them returns is needed, if more servers fail. */
+    @Test
+    void twoDeadVotersOfFiveStay() {
+        Group five = group("a1", "b1", "c1", "d1", "e1").silent("d1", STABLE);
+        assertThat(five.silent("e1", STABLE).next()).isEmpty();
+    }
+
+    @Test
+    void aVoterThatIsDeadForTheWholeDelayGoesWithoutReplacement() {
+        Group five = group("a1", "b1", "c1", "d1", "e1");
+        assertThat(five.silent("e1", DELAY.minusMillis(1)).next()).isEmpty();
+        assertThat(five.silent("e1", DELAY).next()).containsExactly(new RemoveVoter("e1"));
+    }
+
+    @Test
+    void threeVotersStayThree() {
+        assertThat(new Group(ABC).silent("c1", DELAY).next()).isEmpty();
+    }
+
+    @Test
+    void neverBelowTheLeastQuorumAndNeverWhenTurnedOff() {
+        Group four = group("a1", "b1", "c1", "d1").silent("d1", DELAY);
+        assertThat(four.autopilot(true, 4, STABLE).next()).isEmpty();
+        assertThat(four.autopilot(false, 0, STABLE).next()).isEmpty();
+        assertThat(four.ready("e1", STABLE).next()).containsExactly(new AddVoter("e1"));
+        assertThat(four.autopilot(true, 4, STABLE).next())
+                .containsExactly(new AddVoter("e1"), new RemoveVoter("d1"));
+    }
+
+    @Test
+    void aWipedServerReplacesWhatItWas() {
+        Group group = new Group(ABC).silent("c1", Duration.ZERO).ready("c2", Duration.ZERO);
+        assertThat(group.next()).containsExactly(new RemoveVoter("c1"), new AddVoter("c2"));
+        Group noQuorum = group.silent("b1", Duration.ZERO);
+        assertThat(next(noQuorum.facts(), member("c2", State.ALIVE))).isEmpty();
+    }
+
+    /** Who has just come to lead has not missed anybody yet. */
+    @Test
+    void aWipedServerNeverVotesBesideWhatItWas() {
+        var wiped = member("c2", State.ALIVE);
+        assertThat(next(new Group(ABC).ready("c2", STABLE).facts(), wiped)).isEmpty();
+        Group both = group("a1", "b1", "c1", "c2").silent("c1", Duration.ZERO);
+        assertThat(next(both.facts(), wiped)).containsExactly(new RemoveVoter("c1"));
+        assertThat(next(group("a1", "b1", "c2").facts(), wiped)).isEmpty();
+    }
+
+    @Test
+    void whoLeavesVotesNoMoreAndWhoCrashedGoesOn() {
+        assertThat(next(new Group(ABC).leaves("c1").facts(), member("c1", State.LEAVING)))
+                .containsExactly(new RemoveVoter("c1"));
+        assertThat(new Group(ABC).silent("c1", SHORT).next()).isEmpty();
+        assertThat(next(new Group(ABC).leaves("a1").facts(), member("a1", State.LEAVING)))
+                .isEmpty();
+    }
+
+    /** Any member can say it of any other. */
+    @Test
+    void whoIsSaidToLeaveAndStillAnswersGoesOnVoting() {
+        for (State state : List.of(State.LEAVING, State.LEFT)) {
+            var gone = member("c1", state);
+            assertThat(next(new Group(ABC).facts(), gone)).isEmpty();
+            assertThat(next(new Group(ABC).silent("c1", Duration.ZERO).facts(), gone))
+                    .containsExactly(new RemoveVoter("c1"));
+        }
+    }
+
+    @Test
+    void neverBelowQuorum() {
+        Group group = new Group(ABC).silent("b1", DELAY);
+        assertThat(group.facts().canDoWithout("b1")).isTrue();
+        assertThat(group.facts().canDoWithout("c1")).isFalse();
+        assertThat(group("a1").facts().canDoWithout("a1")).isFalse();
+        assertThat(next(group.facts(), member("c1", State.LEFT), member("b1", State.ALIVE)))
+                .isEmpty();
+    }
+
+    @Test
+    void aLearnerThatHasGoneIsForgotten() {
+        VoterChangePlanner group = group("a1").learner("d1").facts();
+        assertThat(next(group, member("d1", State.FAILED)))
+                .containsExactly(new RemoveLearner("d1"));
+        assertThat(next(group)).containsExactly(new RemoveLearner("d1"));
+    }
+}

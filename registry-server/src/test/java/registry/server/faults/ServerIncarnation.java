@@ -1,0 +1,230 @@
+package registry.server.faults;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import registry.api.KvWrite;
+import registry.common.os.HeapMonitor;
+import registry.rpc.ServerRequest;
+import registry.rpc.transport.Transport;
+import registry.server.autopilot.ClusterConsensus;
+import registry.server.config.ServerConfig;
+import registry.server.fsm.Fsm;
+import registry.server.fsm.LogProposer;
+import registry.server.kv.KvEndpoint;
+import registry.server.kv.KvOp;
+import registry.server.leader.LeaderLoop;
+import registry.server.leader.MembershipView;
+import registry.server.raft.Consensus;
+import registry.server.raft.RaftListener;
+import registry.server.raft.RaftStorage;
+import registry.server.raft.StateMachine;
+import registry.server.rpc.BlockingQueries;
+import registry.server.rpc.OpenAccess;
+import registry.server.state.StateStore;
+import registry.server.state.StateWatches;
+import registry.server.storage.NodeStore;
+import registry.server.storage.TornStore;
+
+/**
+ * A server from its start to its death: the parts that {@code Server} wires, with the key-value
+ * store as its only feature, over a disk that can be torn away.
+ */
+final class ServerIncarnation implements AutoCloseable {
+    final Path dir;
+    final TornStore store;
+    final StateStore state;
+    final Consensus consensus;
+    private final RaftStorage disk;
+    private final Transport transport;
+    private final BlockingQueries blockingReads;
+    private final LogProposer proposer;
+    private final LeaderLoop leader;
+    private final String address;
+    private final AtomicInteger loads = new AtomicInteger();
+
+    private volatile boolean dead;
+
+    /**
+     * @param log hears of each write of a key that is applied
+     */
+    ServerIncarnation(
+            Path dir,
+            ServerConfig config,
+            MembershipView members,
+            AppliedWrites log,
+            java.util.function.IntConsumer listening)
+            throws IOException {
+        this.dir = dir;
+        this.address = config.address() + ":" + config.rpcPort();
+        this.store = TornStore.open(dir);
+        this.disk = new RaftStorage(store, config.dataDir(), config.nodeName());
+        this.state = new StateStore(new StateWatches(BlockingQueries::wake));
+        var answers = BlockingQueries.cache();
+        var signals = new Semaphore(0);
+        var fsm =
+                new Fsm(
+                        state,
+                        System::nanoTime,
+                        signals::release,
+                        answers::clear,
+                        line -> store.stop(4),
+                        HeapMonitor.ofProcess());
+        this.transport = new Transport(disk::clusterId, null);
+        InetSocketAddress at = transport.listen(new InetSocketAddress("127.0.0.1", 0));
+        listening.accept(at.getPort());
+        this.consensus =
+                new ClusterConsensus(
+                        disk,
+                        config,
+                        new Observed(fsm, log),
+                        transport,
+                        members,
+                        false,
+                        new RaftListener() {});
+        this.proposer = new LogProposer(consensus, fsm, System::currentTimeMillis);
+        var kv = new KvEndpoint(proposer, false);
+        this.blockingReads =
+                new BlockingQueries(state, consensus, kv::get, answers, new OpenAccess());
+        this.leader =
+                new LeaderLoop(fsm::leadingTerm, signals, List.of(), blockingReads::leadershipLost);
+        leader.start();
+    }
+
+    String raftId() {
+        return disk.raftId();
+    }
+
+    boolean write(KvWrite write) {
+        return (Boolean) proposer.propose(new KvOp.Write(write));
+    }
+
+    /** After which this server's own state may be read as if it were the only one. */
+    CompletableFuture<Void> readIndex() {
+        return consensus.readIndex();
+    }
+
+    registry.rpc.ApiResponse read(ServerRequest request) throws InterruptedException {
+        return blockingReads.read(request);
+    }
+
+    boolean isReadyLeader() {
+        return consensus.isReadyLeader();
+    }
+
+    /** As this server, and not only as the node that it is on. */
+    boolean votes() {
+        return consensus.peers().stream()
+                .anyMatch(peer -> peer.voter() && peer.address().equals(address));
+    }
+
+    void handOver() {
+        consensus.handOver();
+    }
+
+    /** How many snapshots of others it has taken over. */
+    int installed() {
+        return loads.get();
+    }
+
+    /** The term and vote on disk, as text after the term; read before anybody has written. */
+    static void readBallot(Path dir, BallotReader reader) throws IOException {
+        try (NodeStore store = NodeStore.open(dir)) {
+            byte[] row = store.get(NodeStore.META, "ballot".getBytes(StandardCharsets.UTF_8));
+            if (row == null) {
+                reader.read(0, "");
+                return;
+            }
+            ByteBuffer in = ByteBuffer.wrap(row);
+            long term = in.getLong();
+            String peer = StandardCharsets.UTF_8.decode(in).toString();
+            int colon = peer.indexOf(':');
+            reader.read(term, colon < 0 ? "" : peer.substring(0, colon));
+        }
+    }
+
+    /** Takes what is on disk. */
+    interface BallotReader {
+        void read(long term, String votedFor);
+    }
+
+    /** From now on nothing that it answers counts. */
+    void die() {
+        dead = true;
+    }
+
+    boolean isDead() {
+        return dead;
+    }
+
+    /** Lets go of everything, dead or alive. */
+    @Override
+    public void close() {
+        dead = true;
+        leader.close();
+        consensus.close();
+        blockingReads.close();
+        transport.close();
+        store.close();
+    }
+
+    /** The state machine, with somebody who takes notes. */
+    private final class Observed implements StateMachine {
+        private final StateMachine fsm;
+        private final AppliedWrites log;
+
+        Observed(StateMachine fsm, AppliedWrites log) {
+            this.fsm = fsm;
+            this.log = log;
+        }
+
+        @Override
+        public Object apply(long index, byte[] command) {
+            Object result = fsm.apply(index, command);
+            log.applied(state.current().index(), command, result, System.nanoTime());
+            return result;
+        }
+
+        @Override
+        public void applied() {
+            fsm.applied();
+        }
+
+        @Override
+        public Snapshot snapshot() {
+            return fsm.snapshot();
+        }
+
+        @Override
+        public void load(InputStream in) throws IOException {
+            if (state.current().index() > 0) {
+                loads.incrementAndGet();
+            }
+            fsm.load(in);
+        }
+
+        @Override
+        public void leading(long term) {
+            fsm.leading(term);
+        }
+
+        @Override
+        public void following() {
+            fsm.following();
+        }
+    }
+
+    /** Waits for what a read may wait for. */
+    static void await(CompletableFuture<Void> verified, Duration limit) throws Exception {
+        verified.get(limit.toMillis(), TimeUnit.MILLISECONDS);
+    }
+}

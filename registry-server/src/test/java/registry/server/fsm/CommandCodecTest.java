@@ -1,0 +1,57 @@
+package registry.server.fsm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.Arrays;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import registry.api.KvWrite;
+import registry.api.json.Json;
+import registry.rpc.RequestId;
+import registry.server.dedup.DedupOp;
+import registry.server.kv.KvOp;
+import registry.server.state.Op;
+
+class CommandCodecTest {
+    private static KvOp.Write write(KvWrite.Verb verb, byte[] value, String session) {
+        return new KvOp.Write(new KvWrite(verb, "k/é\uD83D\uDE00", value, -1, 7, session));
+    }
+
+    private static void assertIsKept(Op op, byte[] command) {
+        Op read = CommandCodec.op(command);
+        assertThat(read).hasSameClassAs(op);
+        assertThat(new String(Json.write(read))).isEqualTo(new String(Json.write(op)));
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void aWriteIsRead(KvWrite.Verb verb) {
+        for (byte[] value : new byte[][] {null, {}, {0, -1, 'x'}}) {
+            for (String session : new String[] {null, "", "s"}) {
+                Op op = write(verb, value, session);
+                assertIsKept(op, CommandCodec.encode(op, 0, 0));
+            }
+        }
+    }
+
+    @Test
+    void anEnvelopeIsRead() {
+        for (String client : new String[] {"", "é\uD83D\uDE00", "c".repeat(200)}) {
+            var id = new RequestId(client, Long.MAX_VALUE, -1);
+            Op op = new DedupOp(id, 3, write(KvWrite.Verb.CAS, new byte[] {-1, 0}, "s"));
+            byte[] command = CommandCodec.encode(op, 7, 0);
+            assertIsKept(op, command);
+            assertThat(CommandCodec.time(command)).isEqualTo(7);
+            assertThat(CommandCodec.unreadable(command)).isEmpty();
+            for (int length = 0; length < command.length; length++) {
+                // Cut anywhere it must not be worse than refused, or a defect of its JSON.
+                CommandCodec.unreadable(Arrays.copyOf(command, length));
+            }
+        }
+        Op write = write(KvWrite.Verb.SET, null, null);
+        byte[] unknown = CommandCodec.encode(new DedupOp(new RequestId("c", 1, 1), 0, write), 0, 0);
+        unknown[18 + 1 + 1 + 20] = 77;
+        assertThat(CommandCodec.unreadable(unknown)).contains("unknown type 77");
+    }
+}

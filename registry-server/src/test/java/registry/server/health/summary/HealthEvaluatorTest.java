@@ -1,0 +1,372 @@
+package registry.server.health.summary;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.HealthSummary;
+import registry.api.HealthSummary.Finding;
+import registry.api.KvWrite;
+import registry.api.Session;
+import registry.api.json.Json;
+import registry.rpc.ServerRequest;
+import registry.server.TestServer;
+import registry.server.health.summary.HealthEvaluator.Absence;
+import registry.server.health.summary.HealthEvaluator.Absent;
+import registry.server.leader.MembershipView;
+import registry.server.state.State;
+
+/** Tests the states and messages of the health summary. */
+class HealthEvaluatorTest {
+    @AutoClose private final TestServer test = new TestServer();
+    private String session = "";
+
+    /**
+     * Each row lists instances as {@code SERVICE@NODE=STATE} and nodes as {@code NODE=STATE},
+     * followed by the expected state and headline.
+     */
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    | healthy | No services are registered
+                    web@a=passing web@b=passing | healthy | Cluster is healthy
+                    web@a=critical web@b=critical | down | web is down
+                    web@a=critical web@b=passing web@c=passing | degraded | web is degraded
+                    web@a=warning | degraded | web is degraded
+                    web@a=critical web@b=maintenance | down | web is down
+                    web@a=maintenance web@b=maintenance | down | web is down
+                    web@a=maintenance web@b=passing | maintenance | web is partly in maintenance
+                    web@a=flapping web@b=critical | flapping | web is flapping
+                    web@a=flapping web@b=passing | flapping | web is flapping
+                    web@a=flapping-down web@b=passing | flapping | web is flapping
+                    web@a=flapping-down web@b=critical | down | web is down
+                    web@a=passing a=flapping | flapping | Node a is intermittently unreachable: web has fewer healthy instances at times
+                    web@a=critical db@a=critical api@b=critical api@c=passing | down | db and web are down
+                    a1@n=critical a2@n=critical a3@n=critical a4@n=critical a5@n=critical a6@n=critical | down | a1, a2, a3, a4 and 2 more are down
+                    web@a=passing web@b=passing db@a=passing a=critical | down | db is down
+                    web@a=passing web@b=passing a=critical | degraded | Node a is unreachable: web has fewer healthy instances
+                    web@a=passing a=maintenance | down | web is down
+                    web@b=passing a=critical | degraded | Node a is unreachable
+                    consul@a=critical web@b=passing | healthy | Cluster is healthy
+                    """)
+    void derivesStateAndHeadlineFromChecks(String given, String state, String text) {
+        register(given == null ? "" : given);
+        HealthSummary summary = summary();
+        assertThat(summary.state().jsonValue()).isEqualTo(state);
+        assertThat(summary.message()).isEqualTo(text);
+    }
+
+    @BeforeEach
+    void addLiveServer() {
+        test.members.put("n1", "127.0.0.1", 8300, MembershipView.State.ALIVE, "id-1");
+    }
+
+    private void register(String given) {
+        for (String part : given.split(" ")) {
+            if (!part.isEmpty()) {
+                String[] fields = part.split("[@=]");
+                boolean service = fields.length == 3;
+                register(
+                        service ? fields[0] : "",
+                        fields[fields.length - 2],
+                        fields[fields.length - 1]);
+            }
+        }
+    }
+
+    private void register(String service, String node, String state) {
+        int changes = state.equals("flapping") ? 6 : state.equals("flapping-down") ? 7 : 1;
+        for (int i = 0; i < changes; i++) {
+            boolean passes = state.equals("passing") || changes > 1 && i % 2 == 1;
+            boolean maintained = state.equals("maintenance");
+            String id =
+                    maintained
+                            ? service.isEmpty()
+                                    ? "_node_maintenance"
+                                    : "_service_maintenance:" + service
+                            : service.isEmpty() ? "serfHealth" : "check:" + service;
+            test.registerAsAgent(
+                    """
+                    {"Node": "%s", "Address": "x", "Service": %s, "Checks": [{"CheckID": "%s", "Name": "%s",
+                     "ServiceID": "%s", "Status": "%s", "Since": "%s", "Output": "no %d", "Notes": "new disk"}]}
+                    """
+                            .formatted(
+                                    node,
+                                    service.isEmpty()
+                                            ? "null"
+                                            : "{\"Service\":\"" + service + "\"}",
+                                    id,
+                                    id,
+                                    service,
+                                    passes
+                                            ? "passing"
+                                            : state.equals("warning") ? "warning" : "critical",
+                                    Instant.now().truncatedTo(ChronoUnit.MILLIS),
+                                    i));
+        }
+    }
+
+    private HealthSummary summary(String... params) {
+        return Json.read(
+                test.text(ServerRequest.HEALTH_SUMMARY, "", params).getBytes(UTF_8),
+                HealthSummary.class);
+    }
+
+    private static List<String> messages(HealthSummary summary) {
+        return summary.problems().stream()
+                .filter(problem -> !problem.suppressed())
+                .map(Finding::message)
+                .toList();
+    }
+
+    @Test
+    void sortsBySeverityAndNamesServicesOfUnreachableNode() {
+        register("api@a=passing api@b=passing search@a=passing shop@a=passing shop@b=critical");
+        register("shop@c=passing zoo@b=maintenance zoo@c=passing a=critical");
+        register("docs@b=passing docs@c=passing docs@d=passing docs@e=warning");
+        assertThat(messages(summary()))
+                .containsExactly(
+                        "search is down: 0 of 1 instance passing",
+                        "Node a is unreachable: search is down; api and shop have fewer healthy instances",
+                        "shop is degraded: 1 of 3 instances passing",
+                        "docs is degraded: 3 of 4 instances passing, 1 warning",
+                        "zoo is partly in maintenance: 1 of 2 instances passing, 1 in maintenance");
+    }
+
+    @Test
+    void doesNotCountReregistrationAsFlapping() {
+        for (int i = 0; i < 6; i++) {
+            test.deregister("{\"Node\": \"a\"}");
+            register("a=passing web@a=passing");
+        }
+        assertThat(summary().message()).isEqualTo("Cluster is healthy");
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '`',
+            textBlock =
+                    """
+                    _node_maintenance | To end maintenance, run on a: registry maint -disable
+                    _service_maintenance:x'; y | To end maintenance, run on a: registry maint -disable -service='x'\\''; y'
+                    serfHealth | Check the agent's log on a: journalctl -u registry. To remove the node permanently: registry force-leave a
+                    http | To repeat the check now, run on a: curl -X PUT -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" http://127.0.0.1:8500/v1/agent/check/run/http
+                    """)
+    void suggestsRemediationForFailingCheck(String check, String remediation) {
+        test.registerAsAgent(
+                """
+                {"Node": "a", "Address": "x", "Checks": [{"CheckID": "%s", "Status": "critical", "Interval": "10s"}]}
+                """
+                        .formatted(check));
+        assertThat(summary().problems().getFirst().causes().getFirst().remediation())
+                .isEqualTo(remediation);
+    }
+
+    @Test
+    void listsCausesAndIncludesRequestedHealthyService() {
+        register("web@a=flapping web@b=maintenance web@c=passing db@c=passing");
+        Finding web = summary().problems().getFirst();
+        assertThat(web.causes())
+                .extracting(cause -> cause.checkId() + " " + cause.output() + " " + cause.changes())
+                .containsExactlyInAnyOrder(
+                        "check:web no 4 5", "_service_maintenance:web new disk 0");
+        assertThat(summary("service=DB").problems())
+                .extracting(Finding::message)
+                .contains(
+                        "db is healthy: 1 of 1 instance passing",
+                        "web is flapping: 1 of 3 instances passing, 1 in maintenance, 1 flapping");
+    }
+
+    @Test
+    void reportsProblemsFromHaproxyStatusReport() {
+        register("web@a=passing");
+        String row = "{\"service\":\"web\",\"up\":%d,\"stale\":false,\"differences\":[%s]}";
+        assertThat(headlineAfterReport("", row.formatted(1, ""))).isEqualTo("Cluster is healthy");
+        assertThat(headlineAfterReport("\"problem\":\"HAProxy does not answer\",", ""))
+                .isEqualTo("HAProxy on lb has a problem: HAProxy does not answer");
+        assertThat(summary().state()).isEqualTo(HealthSummary.State.DOWN);
+        headlineAfterReport("\"serving\":true,\"problem\":\"can't load the configuration\",", "");
+        assertThat(summary().state()).isEqualTo(HealthSummary.State.DEGRADED);
+        assertThat(headlineAfterReport("", row.formatted(0, "{}")))
+                .isEqualTo("HAProxy on lb has no available instance of web");
+        assertThat(summary().state()).isEqualTo(HealthSummary.State.DOWN);
+        String down = "{\"server\":\"a/web\",\"state\":\"down\",\"reason\":\"can't connect\"}";
+        assertThat(headlineAfterReport("", row.formatted(0, down)))
+                .isEqualTo(
+                        "HAProxy on lb has no available instance of web (a/web is down: can't connect)");
+        assertThat(headlineAfterReport("", row.replace("web", "wbe").formatted(0, "")))
+                .isEqualTo(
+                        "HAProxy on lb has no available instance of wbe (the service is not registered)");
+        assertThat(summary().state()).isEqualTo(HealthSummary.State.DEGRADED);
+        assertThat(headlineAfterReport("", row.formatted(1, "{}")))
+                .isEqualTo("HAProxy on lb has backends that differ from the catalog: web");
+        String failing =
+                "{\"service\":\"web\",\"up\":1,\"failedPercent\":%d,\"failingServers\":[%s]}";
+        assertThat(headlineAfterReport("", failing.formatted(40, ""))).isEqualTo("web is degraded");
+        assertThat(headlineAfterReport("", failing.formatted(100, "\"a/web\"")))
+                .isEqualTo("web is down");
+        assertThat(messages(summary()))
+                .containsExactly(
+                        "web is down: all requests through HAProxy on lb are failing (a/web)");
+        String expiring = "\"expiringCertificates\":{\"/shop.pem\":\"%s-01-01T00:00:00Z\"},";
+        assertThat(headlineAfterReport(expiring.formatted(2026), ""))
+                .isEqualTo("HAProxy on lb has an expired certificate: /shop.pem");
+        assertThat(headlineAfterReport(expiring.formatted(2999), ""))
+                .isEqualTo("HAProxy on lb has a certificate that expires soon: /shop.pem");
+        assertThat(
+                        headlineAfterReport(
+                                "\"inSync\":false,\"reportedAt\":\"2026-01-01T00:00:00Z\",", ""))
+                .startsWith("HAProxy on lb is out of sync: ");
+    }
+
+    @Test
+    void reportsDegradedWhenHaproxyFailsOverToAnotherDatacenter() {
+        register("web@a=critical");
+        String row =
+                """
+                {"service":"web","datacenter":%s,"backup":%s,"up":0,"stale":%s,"failedPercent":%d}\
+                """;
+        assertThat(headlineAfterReport("", row.formatted(null, "\"dc2\"", true, 0)))
+                .isEqualTo("web is degraded");
+        assertThat(messages(summary()))
+                .containsExactly(
+                        "web is degraded: 0 of 1 instance passing; HAProxy has failed over to dc2");
+        assertThat(headlineAfterReport("", row.formatted(null, "\"dc2\"", true, 100)))
+                .isEqualTo("web is down");
+        assertThat(headlineAfterReport("", row.formatted(null, null, true, 0)))
+                .isEqualTo("web is down");
+        register("web@a=passing");
+        assertThat(headlineAfterReport("", row.formatted("\"dc2\"", null, false, 0)))
+                .isEqualTo("HAProxy on lb has no available instance of web in dc2");
+        assertThat(summary().state()).isEqualTo(HealthSummary.State.DEGRADED);
+    }
+
+    private String headlineAfterReport(String problem, String services) {
+        String report = "{\"node\":\"lb\",%s\"services\":[%s]}".formatted(problem, services);
+        if (session.isEmpty()) {
+            session = test.begin(new Session("", "", "a", 0, "delete", "", List.of(), null, 0, 0));
+        }
+        test.kv(
+                new KvWrite(
+                        KvWrite.Verb.LOCK,
+                        "registry-haproxy/lb/x",
+                        report.getBytes(UTF_8),
+                        0,
+                        0,
+                        session));
+        return summary().message();
+    }
+
+    /**
+     * HAProxy keeps serving without registry-haproxy, so it is down only if its host is unreachable
+     * or its last report says so.
+     */
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    passing  | 60 |        | 80000 |                     | degraded | may be out of date
+                    passing  | 60 |        | 90000 |                     | healthy   |
+                    passing  | 20 |        | 60    |                     | healthy   |
+                    passing  | 60 |        | 60    | "problem":"frozen","problemSince":"2026-01-01T00:00:00Z", | down     | has a problem: frozen
+                    critical | 60 | silent | 60    |                     | down     | is unreachable
+                    critical | 60 | ended  | 60    |                     | degraded | may be out of date
+                             |    |        | 60    |                     | healthy   |
+                             |    |        | 120   |                     | degraded | may be out of date
+                    """)
+    void evaluatesHaproxyThatStoppedReporting(
+            String agent,
+            Integer agentSince,
+            String member,
+            int reportAgeSeconds,
+            String problem,
+            String state,
+            String text) {
+        if (agent != null) {
+            test.registerAsAgent(
+                    """
+                    {"Node": "lb", "Address": "x", "Checks": [{"CheckID": "serfHealth", "Name": "serfHealth", "Status": "%s", "Since": "%s"}]}
+                    """
+                            .formatted(agent, Instant.now().minusSeconds(agentSince)));
+        }
+        String report =
+                "{\"node\":\"lb\",%s\"reportedAt\":\"%s\"}"
+                        .formatted(
+                                problem == null ? "" : problem,
+                                Instant.now().minusSeconds(reportAgeSeconds));
+        if (member != null) {
+            Map<String, String> facts = member.equals("ended") ? Map.of("ended", "1") : Map.of();
+            test.members.put("lb", "10.0.0.9", 0, MembershipView.State.FAILED, "id-9", facts);
+        }
+        test.put("registry-haproxy/lb/x", report);
+        List<Finding> found =
+                summary().problems().stream()
+                        .filter(each -> each.kind() == HealthSummary.Subject.HAPROXY)
+                        .toList();
+        if (text == null) {
+            assertThat(found).isEmpty();
+        } else {
+            assertThat(found.getFirst().state().jsonValue()).isEqualTo(state);
+            assertThat(found.getFirst().message()).startsWith("HAProxy on lb " + text);
+            assertThat(found.getFirst().since()).isNotNull();
+        }
+    }
+
+    @Test
+    void ignoresValueThatIsNotAReport() {
+        test.put("registry-haproxy/lb/x", "not JSON");
+        assertThat(summary().message()).isEqualTo("No services are registered");
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    true  | 3 | s3 | Server s3 is unreachable: 2 of 3 servers are available, and one more failure will cause a loss of quorum. Start s3, or check the network
+                    true  | 5 | s3 | Server s3 is unreachable: 4 of 5 servers are available, and the cluster can tolerate 1 more failure. Start s3, or check the network
+                    true  | 5 | s3 s4=UNHEALTHY | Server s3 is unreachable. Server s4 is running but unhealthy: 3 of 5 servers are available, and one more failure will cause a loss of quorum. Start s3, or check the network. Check the log on s4: journalctl -u registry
+                    false | 3 | s1 s3 | The cluster has no leader: 1 of 3 servers is available, but a quorum requires 2. Servers s1 and s3 are unreachable. Start s1 and s3, or check the network
+                    false | 2 | s1 | The cluster has no leader: 1 of 2 servers is available, but a quorum requires 2. Server s1 is unreachable. Start s1, or check the network
+                    false | 3 | s1=DATA_LOST s3 | The cluster has no leader: 1 of 3 servers is available, but a quorum requires 2. Server s3 is unreachable. Server s1 is running without the previous Raft data. Start s3, or check the network. Check the log on s1: journalctl -u registry
+                    false | 3 | | The cluster has no leader: 3 of 3 servers are available, but no election has succeeded. Check the server logs: journalctl -u registry
+                    false | 3 | at=10.0.0.1:8300 | The cluster has no reachable leader: cannot connect to 10.0.0.1:8300. Check that the firewall allows connections to this port
+                    true  | 3 | s3=DISCONNECTED | Server s3 is not accepting connections from the leader: 2 of 3 servers are available, and one more failure will cause a loss of quorum. Check that the server port (ports.server, default 8300) is open on s3
+                    false | 0 | | The cluster has no leader: the servers are waiting to bootstrap. Check that as many servers as bootstrap_expect requires have joined: registry members
+                    """)
+    void describesLeaderAndQuorum(boolean leader, int count, String unavailable, String text) {
+        var absent = new TreeMap<String, Absent>();
+        var disconnected = new TreeSet<String>();
+        for (String each : unavailable == null ? new String[0] : unavailable.split(" ")) {
+            String[] nameAndReason = (each + "=UNREACHABLE").split("=");
+            if (nameAndReason[0].equals("at")) {
+                disconnected.add(nameAndReason[1]);
+            } else {
+                absent.put(
+                        nameAndReason[0],
+                        new Absent(Absence.valueOf(nameAndReason[1]), Instant.EPOCH));
+            }
+        }
+        var servers = new HealthEvaluator.Servers(leader, count, absent, disconnected);
+        HealthSummary summary =
+                new HealthEvaluator(State.empty(), servers, Set.of(), Instant.now(), "")
+                        .evaluate(List.of());
+        assertThat(summary.message()).isEqualTo(text);
+        assertThat(summary.leader()).isEqualTo(leader);
+    }
+}

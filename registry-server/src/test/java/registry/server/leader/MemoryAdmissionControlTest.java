@@ -1,0 +1,189 @@
+package registry.server.leader;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.ByteArrayOutputStream;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import registry.api.CatalogDeregistration;
+import registry.api.CatalogRegistration;
+import registry.api.KvWrite;
+import registry.api.Session;
+import registry.api.Txn;
+import registry.api.json.Json;
+import registry.common.os.HeapMonitor;
+import registry.server.catalog.CatalogOp;
+import registry.server.fsm.Fsm;
+import registry.server.fsm.LogProposer;
+import registry.server.kv.KvOp;
+import registry.server.raft.LocalConsensus;
+import registry.server.session.SessionOp;
+import registry.server.snapshot.ArchiveInfo;
+import registry.server.snapshot.RestoreOp;
+import registry.server.snapshot.SnapshotArchive;
+import registry.server.state.Op;
+import registry.server.state.StateStore;
+import registry.server.state.StateWatches;
+import registry.server.txn.TxnOp;
+
+/** A leader with a heap of 64 MB, of which 40 are for what lives long. */
+class MemoryAdmissionControlTest {
+    private static final long MB = 1 << 20;
+    private static final String SESSION = "8fb8ad42-3ab8-4a5c-9ff1-1ba3c1f6a2ab";
+    private static final String NO_ROOM = "no room for more data in the heap of server ";
+
+    private final StateStore store = new StateStore(new StateWatches(waiters -> {}));
+    private final Fsm fsm =
+            new Fsm(store, () -> 0, () -> {}, () -> {}, line -> {}, HeapMonitor.ofProcess());
+    private final LocalConsensus consensus = new LocalConsensus(fsm);
+
+    private long live = 20 * MB;
+    private final MemoryAdmissionControl limit =
+            new MemoryAdmissionControl(
+                    new LogProposer(consensus, fsm, () -> 0),
+                    store,
+                    consensus,
+                    new HeapMonitor(
+                            40 * MB,
+                            () -> live,
+                            () -> new HeapMonitor.Old(live, live),
+                            () -> {},
+                            () -> 0));
+
+    private static Op register(String json) {
+        return new CatalogOp.Register(Json.read(json.getBytes(UTF_8), CatalogRegistration.class));
+    }
+
+    private static Op service(String id, String status, String output) {
+        return register(
+                """
+                {"Node": "n", "Address": "10.0.0.1", "Service": {"ID": "%s", "Service": "web"},
+                 "Checks": [{"CheckID": "%s", "Name": "up", "ServiceID": "%s", "Status": "%s", "Output": "%s"}]}
+                """
+                        .formatted(id, id, id, status, output));
+    }
+
+    private static Op write(KvWrite.Verb verb, String key, int bytes) {
+        return new KvOp.Write(new KvWrite(verb, key, new byte[bytes], 0, 0, SESSION));
+    }
+
+    private static Op set(String key, int bytes) {
+        return write(KvWrite.Verb.SET, key, bytes);
+    }
+
+    private static Op transaction(String verb, String key) {
+        var step = new Txn.Kv(verb, key, new byte[9], 0, 0, "");
+        return new TxnOp(new Txn(List.of(new Txn.Op(step, null, null, null))));
+    }
+
+    private static Op session(String id) {
+        return new SessionOp.Create(
+                new Session(id, "", "n", 0, "release", "", List.of(), null, 0, 0), 0);
+    }
+
+    @BeforeEach
+    void someData() {
+        limit.propose(service("web", "passing", ""));
+        limit.propose(session(SESSION));
+        limit.propose(set("key", 100));
+        limit.propose(set("other", 100));
+    }
+
+    private void refused(Op op, String server) {
+        assertThatThrownBy(() -> limit.propose(op)).hasMessageContaining(NO_ROOM + server);
+    }
+
+    @Test
+    void aFullHeapRefusesWhatIsNewAndTakesTheRest() {
+        live = 31 * MB;
+        refused(set("new", 1), "\"n1\": delete some, or set REGISTRY_HEAP=128m there");
+        refused(service("web2", "passing", ""), "\"n1\"");
+        refused(register("{\"Node\": \"m\", \"Address\": \"10.0.0.2\"}"), "\"n1\"");
+
+        refused(transaction("set", "new"), "\"n1\"");
+
+        limit.propose(transaction("delete", "other"));
+        limit.propose(service("web", "critical", "x".repeat(4000)));
+        limit.propose(write(KvWrite.Verb.LOCK, "key", 120));
+        limit.propose(new SessionOp.Renew(SESSION));
+        limit.propose(new SessionOp.Destroy(SESSION));
+        limit.propose(session(SESSION));
+        limit.propose(write(KvWrite.Verb.DELETE, "key", 0));
+        limit.propose(new CatalogOp.Deregister(new CatalogDeregistration("", "n", "web", "")));
+        assertThat(store.current().index()).isEqualTo(12);
+
+        live = 20 * MB;
+        assertThat(limit.propose(set("new", 1))).isEqualTo(true);
+    }
+
+    @Test
+    void keysThatExistGrowALittleInAll() {
+        live = 31 * MB;
+        limit.propose(set("key", 700_000));
+        limit.propose(set("key", 100));
+        limit.propose(set("key", 700_000));
+        refused(set("other", 700_000), "\"n1\"");
+        limit.propose(set("other", 90));
+    }
+
+    @Test
+    void limitsGrowthOfExistingChecksWhileHeapIsFull() {
+        limit.propose(service("web2", "passing", ""));
+        live = 31 * MB;
+        limit.propose(service("web", "critical", "x".repeat(1_000_000)));
+        refused(service("web2", "critical", "x".repeat(1_000_000)), "\"n1\"");
+        limit.propose(service("web2", "critical", "connection refused"));
+    }
+
+    /** Seen: 400 MB below one prefix, and nobody could register anything new. */
+    @Test
+    void keysLeaveRoomForRegistrations() {
+        live = 26 * MB;
+        limit.propose(set("new", 700_000));
+        refused(set("newer", 700_000), "\"n1\": delete some, or set REGISTRY_HEAP=128m there");
+        limit.propose(service("web2", "passing", ""));
+        limit.propose(register("{\"Node\": \"m\", \"Address\": \"10.0.0.2\"}"));
+        // Whoever has too many already goes on.
+        for (int i = 0; i < 10; i++) {
+            limit.propose(write(KvWrite.Verb.DELETE, "new", 0));
+            limit.propose(set("new", 700_000));
+            limit.propose(write(KvWrite.Verb.LOCK, "key", 120));
+        }
+    }
+
+    @Test
+    void theSmallestHeapOfAVoterCounts() {
+        live = 25 * MB;
+        assertThat(limit.propose(set("new", 1))).isEqualTo(true);
+        // This server is not a voter.
+        consensus.reportFacts("id-2", Map.of("heap", "5 full"));
+        assertThat(limit.propose(set("newer", 1))).isEqualTo(true);
+
+        for (String heap : List.of("32", "100 full")) {
+            consensus.reportFacts("id-1", Map.of("heap", heap));
+            refused(set("newest", 1), "\"n1\"");
+        }
+    }
+
+    @Test
+    void aRestoreNeedsRoomForBothStates() throws Exception {
+        var archive = new ByteArrayOutputStream();
+        limit.propose(set("key", 9_000_000));
+        SnapshotArchive.write(
+                new ArchiveInfo("", 1, 1, SnapshotArchive.VERSION, "", ""),
+                store.current(),
+                Fsm.TABLES,
+                archive);
+        limit.propose(new RestoreOp.Stage("r", 0, archive.toByteArray()));
+        live = 29 * MB;
+        refused(
+                new RestoreOp.Commit("r", 1),
+                "\"n1\": delete some, or set REGISTRY_HEAP=128m there");
+        live = 20 * MB;
+        assertThat(limit.propose(new RestoreOp.Commit("r", 1))).isEqualTo(true);
+    }
+}

@@ -1,0 +1,21 @@
+package registry.server.raft;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+import registry.common.os.SignalHandler;
+
+class JraftSignalsTest {
+    /**
+     * Seen: a profiler's samples of an agent wrote hundreds of files into its working directory.
+     */
+    @Test
+    void theEngineLeavesSigusr2Alone() throws ReflectiveOperationException {
+        JraftOptions.load();
+
+        Object installed = SignalHandler.replace("USR2", null);
+        SignalHandler.replace("USR2", installed);
+
+        assertThat(installed.getClass().getName()).doesNotContain("jraft");
+    }
+}

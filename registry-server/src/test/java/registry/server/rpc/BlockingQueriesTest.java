@@ -1,0 +1,161 @@
+package registry.server.rpc;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.awaitility.Awaitility.await;
+
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+import registry.common.os.HeapMonitor;
+import registry.rpc.ApiResponse;
+import registry.rpc.Consistency;
+import registry.rpc.ServerRequest;
+import registry.server.TestServer;
+import registry.server.fsm.Fsm;
+import registry.server.raft.LocalConsensus;
+import registry.server.state.StateStore;
+import registry.server.state.StateWatches;
+
+class BlockingQueriesTest {
+    private static final ServerRequest BLOCKED =
+            ServerRequest.now("Test.Read", "", Map.of()).waiting(7, Duration.ofMinutes(5));
+
+    private final StateStore store = new StateStore(new StateWatches(BlockingQueries::wake));
+
+    @AutoClose private final BlockingQueries reads = reads((state, _) -> "x");
+
+    private BlockingQueries reads(ReadPlan.ForCaller answer) {
+        return new BlockingQueries(
+                store,
+                new LocalConsensus(
+                        new Fsm(
+                                store,
+                                System::nanoTime,
+                                () -> {},
+                                () -> {},
+                                line -> {},
+                                HeapMonitor.ofProcess())),
+                request -> ReadPlan.of("test", answer),
+                BlockingQueries.cache(),
+                new OpenAccess());
+    }
+
+    @Test
+    void anInterruptedReadLeavesNoWatch() {
+        var blocked = new TestServer.Pending(() -> reads.read(BLOCKED));
+        assertThat(store.watches().size()).isPositive();
+        blocked.drop();
+        assertThatThrownBy(blocked::join).hasCauseInstanceOf(InterruptedException.class);
+        assertThat(store.watches().size()).isZero();
+    }
+
+    @Test
+    void anIndexOfServersThatWereReplacedIsNotWaitedForLong() throws InterruptedException {
+        ApiResponse reply = reads.read(BLOCKED.waiting(1_000_000, Duration.ofMinutes(10)));
+        assertThat(reply.index()).isLessThan(1_000_000);
+    }
+
+    @Test
+    void anAnswerThatWasGivenBeforeIsReadyUnlessTheReadBlocks() throws InterruptedException {
+        ServerRequest now = BLOCKED.waiting(0, Duration.ZERO);
+        assertThat(reads.readNow(now)).isNull();
+        ApiResponse reply = reads.read(now);
+        assertThat(reads.readNow(now)).isEqualTo(reply);
+        assertThat(reads.readNow(BLOCKED)).isNull();
+    }
+
+    @Test
+    void stalePreparedQueryReportsAgeInBody() {
+        try (var test = new TestServer()) {
+            test.write(
+                    "POST /v1/query", "", Map.of("Name", "q", "Service", Map.of("Service", "web")));
+            test.consensus.depose();
+            test.consensus.setLastContactMillis(5_000);
+            ServerRequest execute = ServerRequest.now(ServerRequest.QUERY_EXECUTE, "q", Map.of());
+
+            ApiResponse reply = test.ask(execute.with(Consistency.STALE)).join();
+
+            assertThat(reply.body())
+                    .asString()
+                    .contains("\"LastContact\":5000000000,\"KnownLeader\":false");
+        }
+    }
+
+    /** Seen: 400 transactions that read 800 KB ended a server, which had all answers in memory. */
+    @Test
+    void largeAnswersThatAreNotKeptAreMadeWhileTheyAreSent() {
+        try (var test = new TestServer()) {
+            test.put("a", "x".repeat(200_000));
+            var streamed =
+                    ServerRequest.now(
+                                    ServerRequest.TXN_READ,
+                                    "{\"Ops\":[{\"KV\":{\"Verb\":\"get\",\"Key\":\"a\"}}]}",
+                                    Map.of())
+                            .streamed(true);
+            ApiResponse reply = test.ask(streamed).join();
+            assertThat(reply.content()).isNotNull();
+            assertThat(reply.whole(1 << 20).body()).hasSizeGreaterThan(200_000);
+        }
+    }
+
+    /**
+     * Seen: a write took half a minute when a service of 2,000 instances had a thousand watchers.
+     */
+    @Test
+    void readsThatTakeLongLeaveCpusToOthers() {
+        int cpus = Runtime.getRuntime().availableProcessors();
+        assumeThat(cpus).isGreaterThan(1);
+        var busy = new AtomicBoolean(true);
+        try (var slow = reads((state, _) -> spin(busy));
+                var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            for (int n = 0; n < cpus; n++) {
+                String name = "slow" + n;
+                threads.submit(() -> slow.read(ServerRequest.now("Test.Read", name, Map.of())));
+            }
+            try {
+                assertThat(threads.submit(() -> "x")).succeedsWithin(Duration.ofMinutes(1));
+            } finally {
+                busy.set(false);
+            }
+        }
+    }
+
+    /** One address counts as a separate client on each agent through which it sends requests. */
+    @Test
+    void expensiveReadsOfSeveralClientsLeaveCarriersToOthers() {
+        var busy = new AtomicBoolean(true);
+        try (var slow = reads((state, _) -> spin(busy));
+                var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            var started = new AtomicInteger();
+            int clients = Runtime.getRuntime().availableProcessors();
+            for (int n = 0; n < clients; n++) {
+                var read =
+                        ServerRequest.now("Test.Read", "slow", Map.of())
+                                .askedBy("agent" + n + " 10.0.0.1");
+                threads.submit(() -> {
+                    started.incrementAndGet();
+                    return slow.read(read);
+                });
+            }
+            try {
+                await().atMost(Duration.ofMinutes(1)).until(() -> started.get() == clients);
+                assertThat(threads.submit(() -> "x")).succeedsWithin(Duration.ofMinutes(1));
+            } finally {
+                busy.set(false);
+            }
+        }
+    }
+
+    private static String spin(AtomicBoolean busy) {
+        while (busy.get()) {
+            Thread.onSpinWait();
+        }
+        return "x";
+    }
+}

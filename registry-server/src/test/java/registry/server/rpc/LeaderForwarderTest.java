@@ -1,0 +1,556 @@
+package registry.server.rpc;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.URL;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.api.ApiException;
+import registry.api.KvWrite;
+import registry.api.json.Json;
+import registry.common.limit.ClientQuota;
+import registry.common.net.IpAddresses;
+import registry.rpc.ApiResponse;
+import registry.rpc.Consistency;
+import registry.rpc.Datacenters;
+import registry.rpc.RemoteServer;
+import registry.rpc.RequestId;
+import registry.rpc.RetryState;
+import registry.rpc.RpcTarget;
+import registry.rpc.ServerClient;
+import registry.rpc.ServerRequest;
+import registry.rpc.TokenContext;
+import registry.rpc.WriteContext;
+import registry.rpc.transport.PeerConnection;
+import registry.rpc.transport.PeerDialer;
+import registry.rpc.transport.Transport;
+import registry.rpc.transport.TransportTls;
+import registry.server.TestServer;
+import registry.server.acl.policy.DefaultPolicy;
+import registry.server.config.AclConfig;
+
+/** One server that leads, one that only knows who does, and an asker, over real links. */
+class LeaderForwarderTest {
+    private final List<AutoCloseable> opened = new ArrayList<>();
+    private final TestServer leader = own(new TestServer());
+    private final Transport leaderHub = own(new Transport(() -> "", null));
+    private final Follower follower = new Follower();
+    private final Transport followerHub = own(new Transport(() -> "", null));
+    private LeaderForwarder sentOn;
+    private InetSocketAddress followerAddress;
+
+    /** Knows a leader, and refuses what only that one may answer. */
+    private static final class Follower implements ServerClient {
+        volatile String leader = "";
+        volatile List<String> peers = List.of("127.0.0.1:1", "127.0.0.1:2");
+
+        @Override
+        public ApiResponse read(ServerRequest request) {
+            if (request.consistency() == Consistency.STALE) {
+                return ApiResponse.json("[1]".getBytes(UTF_8))
+                        .with(new ApiResponse.QueryMeta(true, 7, true, 42));
+            }
+            throw ApiException.noLeader();
+        }
+
+        @Override
+        public String leader() {
+            return leader;
+        }
+
+        @Override
+        public List<String> peers() {
+            return peers;
+        }
+    }
+
+    private <T extends AutoCloseable> T own(T part) {
+        opened.add(part);
+        return part;
+    }
+
+    @BeforeEach
+    void start() throws IOException {
+        String leads = serve(leader.server, leaderHub, "n1");
+        sentOn =
+                own(
+                        new LeaderForwarder(
+                                follower, followerHub, "n2", "127.0.0.1:1", Datacenters.NONE));
+        followerHub.serve(sentOn.service());
+        followerAddress = followerHub.listen(new InetSocketAddress("127.0.0.1", 0));
+        follower.leader = leads;
+    }
+
+    private String serve(ServerClient local, Transport transport, String id) throws IOException {
+        // The server calls itself by a name of its own, so the address is told by hand.
+        transport.serve(
+                own(new LeaderForwarder(local, transport, id, "127.0.0.1:8300", Datacenters.NONE))
+                        .service());
+        InetSocketAddress at = transport.listen(new InetSocketAddress("127.0.0.1", 0));
+        return "127.0.0.1:" + at.getPort();
+    }
+
+    @AfterEach
+    void close() throws Exception {
+        for (AutoCloseable part : opened.reversed()) {
+            part.close();
+        }
+    }
+
+    private static KvWrite set(String key, String value) {
+        return new KvWrite(KvWrite.Verb.SET, key, value.getBytes(UTF_8), 0, 0, null);
+    }
+
+    private static boolean write(RpcTarget server, KvWrite write, int millis)
+            throws InterruptedException {
+        return isTrue(server.ask(TestServer.request(write), within(millis)));
+    }
+
+    private static boolean isTrue(ApiResponse reply) {
+        return new String(reply.body(), UTF_8).equals("true");
+    }
+
+    private static boolean write(ServerClient servers, KvWrite write) {
+        return TestServer.write(servers, TestServer.request(write)).equals("true");
+    }
+
+    private static ServerRequest get(String key, long index, Consistency consistency) {
+        return ServerRequest.now("GET /v1/kv/", key, Map.of())
+                .with(consistency)
+                .waiting(index, Duration.ofMinutes(5));
+    }
+
+    private static RetryState within(int millis) {
+        return new RetryState(null, millis, millis, Duration.ZERO, System.nanoTime());
+    }
+
+    private static ApiResponse reply(TestServer.Pending answer) {
+        return answer.orTimeout(10, TimeUnit.SECONDS).join();
+    }
+
+    private TestServer.Pending ask(ServerRequest request, int patienceMillis) {
+        RpcTarget server = overLink();
+        return new TestServer.Pending(() -> server.ask(request, within(patienceMillis)));
+    }
+
+    private RpcTarget overLink() {
+        return new RemoteServer("follower", dial(followerAddress), false);
+    }
+
+    private PeerDialer dial(InetSocketAddress to) {
+        return dial(to, null);
+    }
+
+    private PeerDialer dial(InetSocketAddress to, @Nullable TransportTls tls) {
+        Transport asker = own(new Transport(() -> "", tls));
+        PeerDialer peer =
+                asker.dial("", RpcServer.clientProtocol("c1", connection -> {}), () -> to, 100);
+        await().until(() -> peer.connection() != null);
+        return peer;
+    }
+
+    private static TransportTls tls(String certificate, String key) throws Exception {
+        var files = new ArrayList<Path>();
+        for (String name : List.of("ca.pem", certificate, key)) {
+            URL file = Transport.class.getResource("tls/" + name);
+            files.add(name.isEmpty() ? null : Path.of(file.toURI()));
+        }
+        return new TransportTls(
+                new TransportTls.Config(
+                        files.get(0),
+                        files.get(1),
+                        files.get(2),
+                        !key.isEmpty(),
+                        true,
+                        true,
+                        "",
+                        false,
+                        List.of()));
+    }
+
+    /** With {@code auto_encrypt.allow_tls}. */
+    @Test
+    void whoHasNoCertificateSendsNoRequestsOn() throws Exception {
+        Transport hub = own(new Transport(() -> "", tls("server.pem", "server.key")));
+        InetSocketAddress at = IpAddresses.socketAddress(serve(leader.server, hub, "n3"));
+        PeerDialer peer = dial(at, tls("", ""));
+        ServerRequest read = get("a", 0, Consistency.STALE);
+        var asAgent = new RemoteServer("n3", peer, false);
+        assertThat(asAgent.ask(read, within(5_000)).found()).isFalse();
+        var asServer = new RemoteServer("n3", peer, true);
+        assertThatThrownBy(() -> asServer.ask(read, within(5_000)))
+                .hasMessageContaining("only servers send requests on");
+        assertThatThrownBy(() -> write(asServer, set("a", "1"), 5_000))
+                .hasMessageContaining("only servers send requests on");
+        PeerDialer known = dial(at, tls("server.pem", "server.key"));
+        assertThat(new RemoteServer("n3", known, true).ask(read, within(5_000)).found()).isFalse();
+    }
+
+    @Test
+    void whatOnlyTheLeaderMayDoIsSentOnToIt() throws InterruptedException {
+        assertThat(write(sentOn, set("a", "1"))).isTrue();
+        assertThat(sentOn.read(get("a", 0, Consistency.DEFAULT)))
+                .usingRecursiveComparison()
+                .isEqualTo(reply(leader.ask(get("a", 0, Consistency.DEFAULT))));
+        assertThat(sentOn.read(get("a", 0, Consistency.CONSISTENT)).found()).isTrue();
+    }
+
+    @Test
+    void staleIsAnsweredHereWithItsAge() throws InterruptedException {
+        ApiResponse stale = sentOn.read(get("a", 0, Consistency.STALE));
+        assertThat(stale.lastContactMillis()).isEqualTo(42);
+        assertThat(stale.known().filtered()).isTrue();
+        assertThat(stale.index()).isEqualTo(7);
+    }
+
+    @Test
+    void aHeldQuestionIsWokenOverTwoLinks() {
+        leader.put("a", "1");
+        long index = reply(leader.ask(get("a", 0, Consistency.DEFAULT))).index();
+        TestServer.Pending held = ask(get("a", index, Consistency.DEFAULT), 1000);
+        await().until(() -> sentOnToLeader() == 1);
+        assertThat(held).isNotDone();
+        leader.put("a", "2");
+        assertThat(held.orTimeout(10, TimeUnit.SECONDS).join().index()).isGreaterThan(index);
+    }
+
+    @Test
+    void aDroppedQuestionIsDroppedAtTheLeader() {
+        leader.put("a", "1");
+        long index = reply(leader.ask(get("a", 0, Consistency.DEFAULT))).index();
+        TestServer.Pending question = ask(get("a", index, Consistency.DEFAULT), 1000);
+        await().until(() -> sentOnToLeader() == 1);
+        question.drop();
+        await().until(() -> sentOnToLeader() == 0);
+    }
+
+    @Test
+    void aLinkThatEndsDropsItsQuestions() throws Exception {
+        leader.put("a", "1");
+        long index = reply(leader.ask(get("a", 0, Consistency.DEFAULT))).index();
+        try (Transport asker = new Transport(() -> "", null)) {
+            PeerDialer peer =
+                    asker.dial(
+                            "",
+                            RpcServer.clientProtocol("c1", connection -> {}),
+                            () -> followerAddress,
+                            100);
+            await().until(() -> peer.connection() != null);
+            var server = new RemoteServer("follower", peer, false);
+            new TestServer.Pending(
+                    () -> server.ask(get("a", index, Consistency.DEFAULT), within(1000)));
+            await().until(() -> sentOnToLeader() == 1);
+        }
+        await().until(() -> sentOnToLeader() == 0);
+    }
+
+    /** Seen: 115,000 reads from one address left a server without memory, also afterwards. */
+    @Test
+    void readsOfOneAddressThatWaitHaveALimit() {
+        List<RpcTarget> connections =
+                Stream.generate(() -> dial(IpAddresses.socketAddress(follower.leader)))
+                        .limit(2)
+                        .<RpcTarget>map(peer -> new RemoteServer("n1", peer, false))
+                        .toList();
+        ServerRequest never = get("a", Long.MAX_VALUE, Consistency.STALE);
+        var refused = new ConcurrentLinkedQueue<Throwable>();
+        for (int n = 0; n < 12_010; n++) {
+            RpcTarget server = connections.get(n % 2);
+            new TestServer.Pending(() -> server.ask(never, within(1000)))
+                    .exceptionally(e -> {
+                        refused.add(e);
+                        return null;
+                    });
+        }
+        await().until(() -> refused.size() == 10);
+        assertThat(refused).allSatisfy(e -> assertThat(e).hasMessageContaining("too many reads"));
+    }
+
+    private int sentOnToLeader() {
+        return sentOn.pendingCalls();
+    }
+
+    @Test
+    void refusalsKeepTheirKindAndText() {
+        assertThatThrownBy(() -> write(overLink(), set("", "1"), 1000))
+                .isInstanceOfSatisfying(
+                        ApiException.class,
+                        over -> {
+                            var direct =
+                                    (ApiException)
+                                            catchThrowable(
+                                                    () -> write(leader.server, set("", "1")));
+                            assertThat(over.kind()).isEqualTo(direct.kind());
+                            assertThat(over.text()).isEqualTo(direct.text());
+                        });
+        assertThatThrownBy(() ->
+                        overLink().ask(ServerRequest.write("No.Such", new byte[0]), within(0)))
+                .hasMessage("rpc: can't find method No.Such");
+    }
+
+    @Test
+    void aCallHasTheRightsOfItsTokenAloneAlsoThroughAFollower(@TempDir Path dir)
+            throws IOException, InterruptedException {
+        var strict =
+                own(
+                        new TestServer(
+                                dir, new AclConfig(true, DefaultPolicy.DENY, "root", true, false)));
+        var transport = own(new Transport(() -> "", null));
+        follower.leader = serve(strict.server, transport, "n3");
+        RpcTarget server = overLink();
+        await().ignoreExceptions()
+                .until(() -> TokenContext.as("root", () -> write(server, set("a", "1"), 1000)));
+        String own =
+                Json.tree(strict.get("GET /v1/acl/token/self", "", "token=root").body())
+                        .path("AccessorID")
+                        .asText();
+        var delete = ServerRequest.now("DELETE /v1/acl/token/", own, Map.of()).with(new byte[0]);
+        assertThatThrownBy(() -> server.ask(delete.withToken("root"), within(1000)))
+                .hasMessage("Deletion of the request's authorization token is not permitted");
+        assertThatThrownBy(() -> write(server, set("a", "2"), 1000))
+                .hasMessageStartingWith("Permission denied: anonymous token");
+        ServerRequest read = get("a", 0, Consistency.DEFAULT);
+        assertThat(server.ask(read.withToken("root"), within(1000)).found()).isTrue();
+        assertThatThrownBy(() -> server.ask(read, within(1000)))
+                .hasMessageContaining("Permission denied: anonymous token");
+    }
+
+    @Test
+    void withoutALeaderItSaysSoAndAsksNobody() {
+        follower.leader = "";
+        assertThatThrownBy(() -> write(overLink(), set("a", "1"), 100))
+                .hasMessage("No cluster leader");
+        assertThatThrownBy(() -> overLink().ask(get("a", 0, Consistency.DEFAULT), within(100)))
+                .hasMessageContaining("No cluster leader");
+    }
+
+    @Test
+    void aServerThatHearsNoLeaderAsksThroughAnother() throws IOException, InterruptedException {
+        var cutOff = new Follower();
+        cutOff.peers = List.of("127.0.0.1:3", "127.0.0.1:" + followerAddress.getPort());
+        Transport transport = own(new Transport(() -> "", null));
+        var server =
+                own(new LeaderForwarder(cutOff, transport, "n3", "127.0.0.1:3", Datacenters.NONE));
+        assertThat(write(server, set("a", "1"))).isTrue();
+        assertThat(server.read(get("a", 0, Consistency.DEFAULT)).found()).isTrue();
+    }
+
+    @Test
+    void relaysThroughAnotherServerWhenLeaderIsKnownButUnreachable() throws InterruptedException {
+        var blocked = new Follower();
+        blocked.leader = "127.0.0.1:2";
+        blocked.peers =
+                List.of("127.0.0.1:2", "127.0.0.1:3", "127.0.0.1:" + followerAddress.getPort());
+        Transport transport = own(new Transport(() -> "", null));
+        var server =
+                own(new LeaderForwarder(blocked, transport, "n3", "127.0.0.1:3", Datacenters.NONE));
+
+        assertThat(write(server, set("a", "1"))).isTrue();
+        assertThat(server.read(get("a", 0, Consistency.DEFAULT)).found()).isTrue();
+    }
+
+    @Test
+    void laggingServerMovesStaleReadsToCurrentServer() throws InterruptedException {
+        TestServer lagging = own(new TestServer());
+        lagging.put("a", "old");
+        lagging.consensus.depose();
+        leader.put("a", "old");
+        leader.put("a", "new");
+        var local =
+                new ServerClient.Forwarding() {
+                    @Override
+                    public ServerClient serverClient() {
+                        return lagging.server;
+                    }
+
+                    @Override
+                    public List<String> peers() {
+                        return List.of("127.0.0.1:3", follower.leader);
+                    }
+                };
+        Transport transport = own(new Transport(() -> "", null));
+        var server =
+                own(new LeaderForwarder(local, transport, "n3", "127.0.0.1:3", Datacenters.NONE));
+        ServerRequest stale = get("a", 0, Consistency.STALE);
+        long oldIndex = server.read(stale).index();
+        var blocked =
+                new TestServer.Pending(() -> server.read(get("a", oldIndex, Consistency.STALE)));
+        assertThat(blocked).isNotDone();
+
+        lagging.consensus.setLastContactMillis(60_000);
+
+        assertThat(reply(blocked).index()).isEqualTo(modified("a"));
+        assertThat(server.readNow(stale)).isNull();
+        assertThat(server.read(stale).index()).isEqualTo(modified("a"));
+
+        lagging.consensus.setLastContactMillis(0);
+        await().until(() -> server.read(stale).index() == oldIndex);
+    }
+
+    @Test
+    void theErrorNamesALeaderThatDoesNotAnswer() {
+        follower.leader = "127.0.0.1:2";
+        assertThatThrownBy(() -> write(overLink(), set("a", "1"), 100))
+                .isInstanceOfSatisfying(
+                        ApiException.class,
+                        e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.NO_LEADER))
+                .hasMessage("the leader 127.0.0.1:2 does not answer");
+    }
+
+    @Test
+    void aLeaderThatAppearsInTimeIsWaitedFor() {
+        String leads = follower.leader;
+        follower.leader = "";
+        TestServer.Pending asked = ask(get("a", 0, Consistency.DEFAULT), 7000);
+        CompletableFuture<Boolean> written =
+                CompletableFuture.supplyAsync(() -> write(sentOn, set("b", "1")));
+        await().until(() -> sentOnToLeader() == 2);
+        follower.leader = leads;
+        assertThat(asked.orTimeout(10, TimeUnit.SECONDS).join().found()).isFalse();
+        assertThat(written.orTimeout(10, TimeUnit.SECONDS).join()).isTrue();
+    }
+
+    /** Two servers that take each other for the leader must not send a question round for ever. */
+    @Test
+    void whatWasSentOnIsNotSentOnAgain() {
+        follower.leader = "127.0.0.1:" + followerAddress.getPort();
+        assertThatThrownBy(() -> overLink().ask(get("a", 0, Consistency.DEFAULT), within(200)))
+                .hasMessageContaining("No cluster leader");
+    }
+
+    /** Applies what it is asked, and loses every other answer. */
+    private final class Forgetful implements ServerClient {
+        final AtomicInteger calls = new AtomicInteger();
+
+        @Override
+        public ApiResponse read(ServerRequest request) throws InterruptedException {
+            ApiResponse answer = leader.server.read(request);
+            if (request.isWrite() && calls.incrementAndGet() % 2 == 1) {
+                throw new ApiException(ApiException.Kind.UNKNOWN, "the leader changed");
+            }
+            return answer;
+        }
+
+        @Override
+        public String leader() {
+            return "127.0.0.1:8300";
+        }
+
+        @Override
+        public List<String> peers() {
+            return List.of("127.0.0.1:8300", "127.0.0.1:8301");
+        }
+    }
+
+    private long modified(String key) {
+        return leader.ask(get(key, 0, Consistency.DEFAULT)).join().index();
+    }
+
+    /** A compare-and-set that is applied twice says false the second time. */
+    @Test
+    void aWriteWhoseAnswerIsLostIsAppliedOnce() throws Exception {
+        var forgetful = new Forgetful();
+        Transport transport = own(new Transport(() -> "", null));
+        follower.leader = serve(forgetful, transport, "n3");
+        leader.put("counter", "0");
+        for (int i = 0; i < 50; i++) {
+            long index = modified("counter");
+            var cas =
+                    new KvWrite(
+                            KvWrite.Verb.CAS,
+                            "counter",
+                            Integer.toString(i + 1).getBytes(UTF_8),
+                            0,
+                            index,
+                            null);
+            assertThat(write(sentOn, cas)).isTrue();
+        }
+        assertThat(forgetful.calls).hasValue(100);
+    }
+
+    /** The next server may have applied a write before it knows the new leader. */
+    @Test
+    void anAppliedWriteIsRepeatedUntilSomebodyLeads() {
+        var create = new KvWrite(KvWrite.Verb.CAS, "a", new byte[0], 0, 0, null);
+        var id = new RequestId("c1", 1, 1);
+        ScopedValue.CallableOp<Boolean, RuntimeException> sent = () -> write(sentOn, create);
+        assertThat(WriteContext.as(id, sent)).isTrue();
+        leader.consensus.depose();
+        assertThatThrownBy(() -> WriteContext.as(id, () -> write(leader.server, create)))
+                .hasMessage("No cluster leader");
+        leader.consensus.elect();
+        assertThat(WriteContext.as(id, sent)).isTrue();
+    }
+
+    @Test
+    void randomBytesChangeNothing() {
+        Transport asker = own(new Transport(() -> "", null));
+        PeerDialer peer =
+                asker.dial(
+                        "",
+                        RpcServer.clientProtocol("c1", connection -> {}),
+                        () -> followerAddress,
+                        20);
+        long seed = Long.getLong("registry.seed", 1);
+        Random random = new Random(seed);
+        long before = leader.consensus.index();
+        for (int round = 0; round < 500; round++) {
+            byte[] body = new byte[random.nextInt(200)];
+            random.nextBytes(body);
+            if (peer.connection() == null) {
+                await().until(() -> peer.connection() != null);
+            }
+            PeerConnection peerConnection = peer.connection();
+            byte[] answer =
+                    peerConnection == null
+                            ? null
+                            : peerConnection
+                                    .call((byte) random.nextInt(6), body, 5000, 100)
+                                    .exceptionally(error -> null)
+                                    .join();
+            assertThat(answer == null || answer.length < 200 + body.length)
+                    .as("seed %d", seed)
+                    .isTrue();
+        }
+        assertThat(leader.consensus.index()).as("seed %d", seed).isEqualTo(before);
+        assertThat(write(sentOn, set("a", "1"))).isTrue();
+    }
+
+    @Test
+    void largeForwardedRequestWaitsOnlyForItsOwnClient() throws InterruptedException {
+        ServerRequest small = ServerRequest.now("GET /v1/catalog/service/", "web", Map.of());
+        ServerRequest large =
+                ServerRequest.now(
+                        "GET /v1/catalog/service/",
+                        "web",
+                        Map.of("tag", Collections.nCopies(200, "some-tag")));
+        assertThat(sentOn.read(small).status()).isEqualTo(200);
+        try (var _ = ClientQuota.FORWARDED_REQUESTS.take("flooder", Long.MAX_VALUE)) {
+            var delayed = new TestServer.Pending(() -> sentOn.read(large.askedBy("flooder")));
+            assertThat(sentOn.read(large.askedBy("other")).status()).isEqualTo(200);
+            assertThat(sentOn.read(small.askedBy("flooder")).status()).isEqualTo(200);
+            assertThatThrownBy(delayed::join).hasMessageContaining("Too many large requests");
+        }
+    }
+}

@@ -1,0 +1,315 @@
+package registry.server.snapshot;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.TreeMap;
+import java.util.zip.GZIPInputStream;
+import java.util.zip.GZIPOutputStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.api.ApiException;
+import registry.api.KvWrite;
+import registry.rpc.ApiResponse;
+import registry.rpc.ServerRequest;
+import registry.server.RandomWrites;
+import registry.server.TestServer;
+import registry.server.fsm.Fsm;
+import registry.server.leader.MembershipView;
+import registry.server.state.TableDef;
+
+/** What was saved comes back, all or nothing, and nobody sees an index fall. */
+class RestoreUploaderTest {
+    @TempDir private Path dir;
+
+    /** Answers by question, without indexes. */
+    private static Map<ServerRequest, String> answers(TestServer test) {
+        var answers = new LinkedHashMap<ServerRequest, String>();
+        for (ServerRequest request : RandomWrites.questions()) {
+            ApiResponse reply = TestServer.get(test.ask(request));
+            answers.put(
+                    request,
+                    reply.found()
+                            + new String(reply.body(), UTF_8)
+                                    .replaceAll("\"(Create|Modify|Lock)Index\":\\d+", ""));
+        }
+        return answers;
+    }
+
+    private static Map<ServerRequest, Long> indexes(TestServer test) {
+        var indexes = new LinkedHashMap<ServerRequest, Long>();
+        RandomWrites.questions().forEach(q -> indexes.put(q, TestServer.get(test.ask(q)).index()));
+        return indexes;
+    }
+
+    private static byte[] save(TestServer test) {
+        var out = new ByteArrayOutputStream();
+        try {
+            test.server.read(SnapshotEndpoint.save(false)).writeTo(out);
+        } catch (IOException | InterruptedException e) {
+            throw new IllegalStateException(e);
+        }
+        return out.toByteArray();
+    }
+
+    private static List<byte[]> pieces(byte[] archive, int of) {
+        var pieces = new ArrayList<byte[]>();
+        for (int from = 0; from < archive.length; from += of) {
+            pieces.add(Arrays.copyOfRange(archive, from, Math.min(archive.length, from + of)));
+        }
+        return pieces;
+    }
+
+    private static void stage(TestServer test, String restore, int part, byte[] bytes) {
+        test.server.write(RestoreUploader.STAGE, new RestoreOp.Stage(restore, part, bytes));
+    }
+
+    private static void commit(TestServer test, String restore, int parts) {
+        test.server.write(RestoreUploader.COMMIT, new RestoreOp.Commit(restore, parts));
+    }
+
+    private static void restore(TestServer test, byte[] archive) {
+        stage(test, "whole", 0, archive);
+        commit(test, "whole", 1);
+    }
+
+    /** What a server has on disk and reads after a power cut, or gets from its leader. */
+    private static void restart(TestServer test) throws IOException {
+        var out = new ByteArrayOutputStream();
+        test.consensus.applier().snapshot().writeTo(out);
+        test.consensus.applier().load(new ByteArrayInputStream(out.toByteArray()));
+    }
+
+    private record Saved(byte[] archive, Map<ServerRequest, String> answers) {}
+
+    @Test
+    void whateverHappensInBetweenTheStateIsTheOldOneOrTheSavedOne() throws Exception {
+        long seed = Long.getLong("registry.seed", 1);
+        var random = new SplittableRandom(seed);
+        int rounds = Integer.getInteger("registry.property.restores", 40);
+        int committed = 0;
+        try (var here = new TestServer(dir.resolve("here"));
+                var there = new TestServer(dir.resolve("there"))) {
+            for (int i = 0; i < 300; i++) {
+                RandomWrites.make(there, random);
+            }
+            var saved = new ArrayList<Saved>();
+            for (int round = 0; round < rounds; round++) {
+                for (int i = random.nextInt(20); i > 0; i--) {
+                    RandomWrites.make(here, random);
+                }
+                if (saved.isEmpty() || random.nextInt(3) == 0) {
+                    saved.add(new Saved(save(here), answers(here)));
+                    RandomWrites.make(there, random);
+                    saved.add(new Saved(save(there), answers(there)));
+                }
+                if (interrupted(here, saved.get(random.nextInt(saved.size())), random)) {
+                    committed++;
+                }
+            }
+        } catch (Throwable e) {
+            throw new AssertionError("-Dregistry.seed=" + seed, e);
+        }
+        assertThat(committed).as("seed %d", seed).isPositive();
+    }
+
+    /** True when the restore went through. */
+    private static boolean interrupted(TestServer test, Saved saved, SplittableRandom random)
+            throws IOException {
+        Map<ServerRequest, String> before = answers(test);
+        Map<ServerRequest, Long> indexes = indexes(test);
+        Map<ServerRequest, TestServer.Pending> parked = new LinkedHashMap<>();
+        indexes.forEach((q, index) -> parked.put(q, test.ask(q.waiting(index, q.maxWait()))));
+        String id = "r" + random.nextInt(1_000_000);
+        List<byte[]> pieces = pieces(saved.archive, 100 + random.nextInt(400));
+        int cut = random.nextInt(pieces.size() * 2);
+        for (int part = 0; part < Math.min(cut, pieces.size()); part++) {
+            stage(test, id, part, pieces.get(part));
+            if (random.nextInt(4) == 0) {
+                // The answer was lost and the part is sent once more.
+                stage(test, id, part, pieces.get(part));
+            }
+            assertThat(answers(test)).isEqualTo(before);
+        }
+        boolean restarted = random.nextBoolean();
+        if (restarted) {
+            restart(test);
+            assertThat(answers(test)).as("after a restart").isEqualTo(before);
+        }
+        if (cut < pieces.size()) {
+            assertThatThrownBy(() -> commit(test, id, pieces.size()))
+                    .isInstanceOf(ApiException.class);
+            assertThat(answers(test)).isEqualTo(before);
+            test.server.write(RestoreUploader.DROP, new RestoreOp.Drop(id));
+            return false;
+        }
+        commit(test, id, pieces.size());
+        assertThat(answers(test)).isEqualTo(saved.answers);
+        if (random.nextBoolean()) {
+            restart(test);
+            assertThat(answers(test)).as("after a restart").isEqualTo(saved.answers);
+        }
+        long raised = indexes(test).values().iterator().next();
+        indexes.values().forEach(index -> assertThat(index).isLessThan(raised));
+        assertThat(indexes(test).values()).as("all have one index").containsOnly(raised);
+        parked.values().forEach(held -> assertThat(TestServer.get(held).index()).isPositive());
+        return true;
+    }
+
+    @Test
+    void noKeyCanBeWrittenWithAnIndexOfAnotherHistory() {
+        try (var test = new TestServer(dir)) {
+            test.put("a", "1");
+            long index = test.index("GET /v1/kv/", "a");
+            byte[] archive = save(test);
+            restore(test, archive);
+            assertThat(test.kv(KvWrite.Verb.CAS, "a", "2", 0, index)).isFalse();
+            assertThat(test.kv(KvWrite.Verb.CAS, "a", "2", 0, test.index("GET /v1/kv/", "a")))
+                    .isTrue();
+        }
+    }
+
+    @Test
+    void aForeignHistoryThatIsFartherRaisesTheBaseForGood() throws Exception {
+        try (var old = new TestServer(dir.resolve("old"));
+                var fresh = new TestServer(dir.resolve("fresh"))) {
+            for (int i = 0; i < 500; i++) {
+                old.put("k" + i % 7, "v" + i);
+            }
+            long index = old.index("GET /v1/kv/", "", "recurse");
+            restore(fresh, save(old));
+            long raised = fresh.index("GET /v1/kv/", "", "recurse");
+            assertThat(raised).isGreaterThan(index);
+            fresh.put("more", "1");
+            assertThat(fresh.index("GET /v1/kv/", "more")).isEqualTo(raised + 1);
+            restart(fresh);
+            fresh.put("more", "2");
+            assertThat(fresh.index("GET /v1/kv/", "more")).isEqualTo(raised + 2);
+        }
+    }
+
+    @Test
+    void aTombstoneIsAsOldAsItWas() {
+        try (var test = new TestServer(dir.resolve("old"));
+                var fresh = new TestServer(dir.resolve("fresh"))) {
+            test.put("a", "1");
+            test.put("b", "1");
+            test.kv(KvWrite.Verb.DELETE, "a", "", 0, 0);
+            test.nanos.addAndGet(Duration.ofMinutes(14).toNanos());
+            test.put("b", "2");
+            restore(fresh, save(test));
+            fresh.nanos.addAndGet(Duration.ofSeconds(61).toNanos());
+            long before = fresh.consensus.index();
+            fresh.members.put("nobody", "", 0, MembershipView.State.LEAVING);
+            org.awaitility.Awaitility.await()
+                    .untilAsserted(() -> assertThat(fresh.consensus.index()).isGreaterThan(before));
+        }
+    }
+
+    /** Nobody waits for a restore whose agent has ended. */
+    @Test
+    void aRestoreThatBeginsEndsAnother() {
+        try (var test = new TestServer(dir)) {
+            test.put("a", "1");
+            byte[] archive = save(test);
+            stage(test, "first", 0, Arrays.copyOf(archive, 10));
+            stage(test, "second", 0, Arrays.copyOf(archive, 10));
+            assertThatThrownBy(() -> stage(test, "first", 1, archive))
+                    .hasMessage("another restore is under way, try again later");
+            assertThatThrownBy(() -> commit(test, "first", 1)).hasMessageContaining("0 of 1 parts");
+            stage(test, "third", 0, archive);
+            commit(test, "third", 1);
+            assertThat(test.get("GET /v1/kv/", "a").found()).isTrue();
+            assertThatThrownBy(() -> stage(test, "second", 1, archive))
+                    .hasMessageContaining("part 0 is gone");
+        }
+    }
+
+    @Test
+    void noDamageGoesUnnoticed() throws Exception {
+        var random = new SplittableRandom(7);
+        try (var test = new TestServer(dir)) {
+            for (int i = 0; i < 100; i++) {
+                RandomWrites.make(test, random);
+            }
+            byte[] archive = save(test);
+            var whole = SnapshotArchive.inspect(new ByteArrayInputStream(archive));
+            assertThat(whole.tables()).extracting("table").doesNotContain("restore-parts");
+            for (int at = 0; at < archive.length; at++) {
+                byte[] damaged = archive.clone();
+                damaged[at] ^= (byte) (1 << random.nextInt(8));
+                try {
+                    // Gzip's own head and its last byte have bits without a meaning.
+                    assertThat(SnapshotArchive.inspect(new ByteArrayInputStream(damaged)))
+                            .isEqualTo(whole);
+                } catch (IOException e) {
+                    assertThat(e).hasMessageStartingWith("failed to ");
+                }
+                byte[] cut = Arrays.copyOf(archive, at);
+                assertThatThrownBy(() -> SnapshotArchive.inspect(new ByteArrayInputStream(cut)))
+                        .isInstanceOf(IOException.class);
+            }
+        }
+    }
+
+    @Test
+    void whatIsNoArchiveChangesNothing() {
+        try (var test = new TestServer(dir)) {
+            test.put("a", "1");
+            Map<ServerRequest, Long> indexes = indexes(test);
+            stage(test, "r", 0, "garbage".getBytes(UTF_8));
+            assertThatThrownBy(() -> commit(test, "r", 1))
+                    .isInstanceOf(ApiException.class)
+                    .hasMessage("failed to decompress snapshot: unexpected EOF");
+            assertThat(indexes(test)).isEqualTo(indexes);
+        }
+    }
+
+    /** Found only behind all rows, when the transaction is changed already. */
+    @Test
+    void anArchiveOfAnotherChecksumChangesNothing() throws Exception {
+        try (var old = new TestServer(dir.resolve("old"));
+                var test = new TestServer(dir.resolve("here"))) {
+            for (int i = 0; i < 200; i++) {
+                old.put("k", "v" + i);
+            }
+            byte[] plain = new GZIPInputStream(new ByteArrayInputStream(save(old))).readAllBytes();
+            plain[plain.length - 1] ^= 1;
+            var damaged = new ByteArrayOutputStream();
+            try (var zip = new GZIPOutputStream(damaged)) {
+                zip.write(plain);
+            }
+            test.put("a", "1");
+            long index = test.index("GET /v1/kv/", "a");
+            stage(test, "r", 0, damaged.toByteArray());
+            assertThatThrownBy(() -> commit(test, "r", 1))
+                    .hasMessage("failed to read snapshot: its checksum does not hold");
+            assertThat(test.get("GET /v1/kv/", "k").found()).isFalse();
+            test.put("a", "2");
+            assertThat(test.index("GET /v1/kv/", "a")).isBetween(index + 1, index + 5);
+        }
+    }
+
+    @Test
+    void everyTableIsSavedOrSaidToBeTheClustersOwn() {
+        var carried = new TreeMap<String, Boolean>();
+        for (TableDef<?> table : Fsm.TABLES) {
+            carried.put(table.name(), table.isCarried());
+        }
+        carried.values().removeIf(is -> is);
+        assertThat(carried.keySet())
+                .containsExactly("acl-nodes", "health-history", "once-clients", "restore-parts");
+    }
+}

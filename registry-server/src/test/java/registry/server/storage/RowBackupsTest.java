@@ -1,0 +1,81 @@
+package registry.server.storage;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.server.storage.RowBackups.Row;
+
+class RowBackupsTest {
+    @TempDir Path dir;
+    @AutoClose private RowBackups copies;
+
+    private void keep(String key, String value) {
+        if (copies == null) {
+            copies = new RowBackups(dir);
+        }
+        copies.keep("local", key.getBytes(UTF_8), value == null ? null : value.getBytes(UTF_8));
+    }
+
+    private Map<String, String> read() throws IOException {
+        Map<String, String> rows = new TreeMap<>();
+        for (Row row : new RowBackups(dir).read()) {
+            rows.put(
+                    row.family() + " " + new String(row.key(), UTF_8),
+                    new String(row.value(), UTF_8));
+        }
+        return rows;
+    }
+
+    private Path log() {
+        return dir.resolve("rows/local-rows");
+    }
+
+    @Test
+    void theLastValueOfEachRowIsKept() throws IOException {
+        keep("s/é", "1");
+        keep("gone", "1");
+        keep("s/é", "2");
+        keep("gone", null);
+        copies.keep("meta", new byte[] {'/'}, new byte[0]);
+        assertThat(read()).isEqualTo(Map.of("local s/é", "2", "meta /", ""));
+
+        copies.keepOnly("local", List.of(new Row("local", new byte[] {'n'}, new byte[] {'3'})));
+        assertThat(read()).isEqualTo(Map.of("local n", "3", "meta /", ""));
+    }
+
+    @Test
+    void whatFollowsADamagedRecordOrATornEndIsKept() throws IOException {
+        keep("a", "1");
+        keep("b", "1");
+        keep("c", "1");
+        copies.close();
+        byte[] log = Files.readAllBytes(log());
+        log[log.length / 2] ^= 1;
+        Files.write(log(), Arrays.copyOf(log, log.length + 3));
+        assertThat(read()).containsOnlyKeys("local a", "local c");
+
+        keep("d", "1");
+        keep("e", "1");
+        assertThat(read()).containsOnlyKeys("local a", "local c", "local d", "local e");
+    }
+
+    @Test
+    void rowsThatChangeOftenTakeBoundedSpace() throws IOException {
+        String large = "x".repeat(100_000);
+        for (int i = 0; i < 50; i++) {
+            keep("a", i + large);
+        }
+        assertThat(Files.size(log())).isLessThan(1_500_000);
+        assertThat(read()).containsEntry("local a", 49 + large);
+    }
+}
