@@ -13,7 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.api.KvWrite;
 import registry.api.Session;
 import registry.server.TestServer;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 
 /**
  * Imported nodes that had an agent are kept as they were for ten minutes, in which it may return.

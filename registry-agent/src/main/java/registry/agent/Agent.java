@@ -51,7 +51,7 @@ import registry.common.systemd.SystemdNotifier;
 import registry.rpc.ServerClient;
 import registry.rpc.transport.TransportTls;
 import registry.server.Server;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 import registry.server.snapshot.SnapshotEndpoint;
 
 /**

@@ -13,7 +13,7 @@ import registry.api.Member;
 import registry.api.compat.ConsulVersion;
 import registry.common.os.HeapMonitor;
 import registry.server.Server;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 
 /** The figures of {@code registry info}, in Consul's sections. */
 final class AgentStats {

@@ -34,7 +34,7 @@ import registry.server.Server;
 import registry.server.acl.PrimaryDatacenter;
 import registry.server.autopilot.ClusterConsensus;
 import registry.server.config.ServerConfig;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 import registry.server.preparedquery.QueryFailover;
 import registry.server.raft.RaftStorage;
 import registry.server.rpc.LeaderForwarder;

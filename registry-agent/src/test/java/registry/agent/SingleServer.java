@@ -13,7 +13,7 @@ import registry.server.Server;
 import registry.server.autopilot.ClusterConsensus;
 import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 import registry.server.raft.Consensus;
 import registry.server.raft.RaftListener;
 import registry.server.raft.RaftStorage;

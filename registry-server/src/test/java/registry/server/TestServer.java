@@ -30,7 +30,7 @@ import registry.rpc.ServerRequest;
 import registry.server.acl.policy.TokenResolver;
 import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 import registry.server.raft.LocalConsensus;
 
 /**

@@ -10,7 +10,7 @@ import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.Datagram.Kind;
-import registry.server.leader.MembershipView.State;
+import registry.server.membership.MembershipView.State;
 
 /**
  * Finds out which processes have failed: of the {@link Neighbors} of this node, and of those that

@@ -26,7 +26,7 @@ import registry.rpc.transport.Transport;
 import registry.rpc.transport.TransportTls;
 import registry.server.autopilot.ServerIdentity;
 import registry.server.autopilot.ServerMonitor;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 
 /**
  * Binds a client agent to one cluster. The transport uses the cluster's ID in every handshake, so

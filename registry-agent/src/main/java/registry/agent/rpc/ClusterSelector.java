@@ -16,7 +16,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.server.autopilot.ServerIdentity;
 import registry.server.autopilot.ServerMonitor.Response;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 import registry.server.raft.Predecessor;
 
 /**

@@ -13,7 +13,7 @@ import registry.api.Member;
 import registry.common.net.IpAddresses;
 import registry.rpc.RpcTarget;
 import registry.rpc.transport.Transport;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 import registry.server.rpc.RpcServer;
 
 /**

@@ -28,7 +28,7 @@ import registry.rpc.transport.PeerDialer;
 import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
 import registry.server.autopilot.ServerMonitor;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 import registry.server.rpc.RpcServer;
 
 /**

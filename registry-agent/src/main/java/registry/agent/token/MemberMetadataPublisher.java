@@ -7,7 +7,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import registry.server.acl.StateTokenResolver;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 
 /** The gossip members, to whom this agent also announces facts of its own. */
 public final class MemberMetadataPublisher implements MembershipView {

@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.CpuTime;
 import registry.agent.gossip.Datagram.Kind;
 import registry.api.json.Json;
-import registry.server.leader.MembershipView.State;
+import registry.server.membership.MembershipView.State;
 
 /** Single steps; whole clusters are in {@link SimulationTest}. */
 class MembershipProtocolTest {

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import registry.agent.rpc.ClusterSelector.Selection;
 import registry.server.autopilot.ServerIdentity;
 import registry.server.autopilot.ServerMonitor.Response;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 import registry.server.raft.Predecessor;
 
 /** Runs the selector against a set of responding servers, with a clock in seconds. */

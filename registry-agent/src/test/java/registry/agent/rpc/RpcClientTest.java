@@ -43,7 +43,7 @@ import registry.rpc.encryption.Admission.Role;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 import registry.server.rpc.LeaderForwarder;
 import registry.server.rpc.RpcServer;
 

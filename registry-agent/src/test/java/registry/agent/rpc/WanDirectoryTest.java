@@ -34,7 +34,7 @@ import registry.rpc.ServerRequest;
 import registry.rpc.WriteContext;
 import registry.rpc.encryption.Keyring;
 import registry.rpc.transport.Transport;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 import registry.server.rpc.LeaderForwarder;
 
 /** Servers of several datacenters, over real connections. */

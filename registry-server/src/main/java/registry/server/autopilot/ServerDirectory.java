@@ -14,8 +14,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.common.net.IpAddresses;
 import registry.server.config.ServerConfig;
-import registry.server.leader.MembershipView;
-import registry.server.leader.MembershipView.State;
+import registry.server.membership.MembershipView;
+import registry.server.membership.MembershipView.State;
 import registry.server.raft.Consensus.Peer;
 import registry.server.raft.RaftStorage;
 

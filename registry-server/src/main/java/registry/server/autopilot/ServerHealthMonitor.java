@@ -16,7 +16,7 @@ import registry.api.AutopilotConfig;
 import registry.api.Node;
 import registry.server.autopilot.AutopilotHealth.ServerHealth;
 import registry.server.catalog.CatalogTable;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 import registry.server.raft.Consensus;
 import registry.server.raft.Consensus.FollowerProgress;
 import registry.server.state.StateStore;

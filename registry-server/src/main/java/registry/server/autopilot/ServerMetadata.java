@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 
 /**
  * A server's data in gossip, besides its address.

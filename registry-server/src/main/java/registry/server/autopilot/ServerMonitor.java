@@ -21,7 +21,7 @@ import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
 import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 
 /**
  * Requests the {@link ServerIdentity} of the servers at a set of addresses. The protocol works

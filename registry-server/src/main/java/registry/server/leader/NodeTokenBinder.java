@@ -12,6 +12,7 @@ import registry.server.acl.AclTables;
 import registry.server.acl.NodeToken;
 import registry.server.acl.StateTokenResolver;
 import registry.server.catalog.CatalogTable;
+import registry.server.membership.MembershipView;
 import registry.server.rpc.Proposer;
 import registry.server.state.Keys;
 import registry.server.state.State;

@@ -29,6 +29,7 @@ import registry.server.catalog.CatalogTable;
 import registry.server.catalog.IndexKeys;
 import registry.server.catalog.Instance;
 import registry.server.catalog.SerfHealth;
+import registry.server.membership.MembershipView;
 import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.StateStore;

@@ -26,7 +26,7 @@ import registry.server.autopilot.RaftConfiguration.RaftServer;
 import registry.server.autopilot.ServerHealthMonitor;
 import registry.server.catalog.CatalogTable;
 import registry.server.health.UiEndpoint;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 import registry.server.raft.Consensus;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ServerRoute;

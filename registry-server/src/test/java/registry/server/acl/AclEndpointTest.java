@@ -39,7 +39,7 @@ import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.ResolvedToken;
 import registry.server.acl.policy.Resource;
 import registry.server.config.AclConfig;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 
 final class AclEndpointTest {
     private static final String ROOT = "root";

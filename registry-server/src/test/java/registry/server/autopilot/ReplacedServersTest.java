@@ -15,8 +15,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.AutopilotConfig;
 import registry.server.autopilot.ServerMetadata.BootstrapVote;
-import registry.server.leader.MembershipView;
-import registry.server.leader.MembershipView.State;
+import registry.server.membership.MembershipView;
+import registry.server.membership.MembershipView.State;
 import registry.server.raft.MemberChange;
 
 /**

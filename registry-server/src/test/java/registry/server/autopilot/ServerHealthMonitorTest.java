@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.ApiException;
 import registry.api.AutopilotConfig;
 import registry.server.TestServer;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 import registry.server.raft.Consensus;
 import registry.server.state.StateStore;
 import registry.server.state.StateWatches;

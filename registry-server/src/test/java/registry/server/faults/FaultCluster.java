@@ -22,7 +22,7 @@ import registry.rpc.BodyLimits;
 import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
 import registry.server.faults.FaultyNetwork.Weather;
-import registry.server.leader.MembershipView.State;
+import registry.server.membership.MembershipView.State;
 
 /** The servers of one cluster, which die and live again. */
 final class FaultCluster implements AutoCloseable {

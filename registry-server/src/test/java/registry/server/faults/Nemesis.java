@@ -12,7 +12,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import registry.server.faults.FaultCluster.Node;
 import registry.server.faults.FaultyNetwork.Weather;
-import registry.server.leader.MembershipView.State;
+import registry.server.membership.MembershipView.State;
 
 /** Does to a cluster whatever can happen to one, as its random numbers say. */
 final class Nemesis {

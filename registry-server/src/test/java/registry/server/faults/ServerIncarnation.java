@@ -23,7 +23,7 @@ import registry.server.fsm.LogProposer;
 import registry.server.kv.KvEndpoint;
 import registry.server.kv.KvOp;
 import registry.server.leader.LeaderLoop;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 import registry.server.raft.Consensus;
 import registry.server.raft.RaftListener;
 import registry.server.raft.RaftStorage;

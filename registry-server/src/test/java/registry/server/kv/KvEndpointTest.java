@@ -11,7 +11,7 @@ import registry.api.KvWrite;
 import registry.api.KvWrite.Verb;
 import registry.api.Session;
 import registry.server.TestServer;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 
 class KvEndpointTest {
     @AutoClose private final TestServer test = new TestServer();

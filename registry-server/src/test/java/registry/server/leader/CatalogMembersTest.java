@@ -12,6 +12,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import registry.rpc.ServerRequest;
 import registry.server.TestServer;
+import registry.server.membership.MembershipView;
 
 /** Checks what the catalog and the health summary make of the members of another cluster. */
 class CatalogMembersTest {

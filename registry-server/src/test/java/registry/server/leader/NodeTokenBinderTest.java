@@ -28,6 +28,7 @@ import registry.server.acl.policy.DefaultPolicy;
 import registry.server.catalog.CatalogTable;
 import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
+import registry.server.membership.MembershipView;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
 

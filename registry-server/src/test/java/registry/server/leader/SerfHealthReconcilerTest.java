@@ -11,7 +11,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import registry.server.TestServer;
-import registry.server.leader.MembershipView.ProbeResult;
+import registry.server.membership.MembershipView;
+import registry.server.membership.MembershipView.ProbeResult;
 
 class SerfHealthReconcilerTest {
     private static final String NODE_ID = "11111111-2222-3333-4444-555555555501";

@@ -19,7 +19,7 @@ import registry.api.KvWrite;
 import registry.api.KvWrite.Verb;
 import registry.api.Session;
 import registry.server.TestServer;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 
 class SessionEndpointTest {
     private static final long SECOND = 1_000_000_000;

@@ -27,7 +27,7 @@ import registry.rpc.ServerRequest;
 import registry.server.RandomWrites;
 import registry.server.TestServer;
 import registry.server.fsm.Fsm;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 import registry.server.state.TableDef;
 
 /** What was saved comes back, all or nothing, and nobody sees an index fall. */

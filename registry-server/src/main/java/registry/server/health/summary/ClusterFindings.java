@@ -8,7 +8,7 @@ import registry.api.HealthSummary.Subject;
 import registry.server.acl.policy.Authorizer;
 import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
-import registry.server.leader.MembershipView.Peer;
+import registry.server.membership.MembershipView.Peer;
 
 /**
  * Reports gossip members that belong to another cluster, with the commands that fix the problem.

@@ -31,7 +31,7 @@ import registry.server.health.summary.HealthEvaluator.Absence;
 import registry.server.health.summary.HealthEvaluator.Absent;
 import registry.server.health.summary.HealthEvaluator.Servers;
 import registry.server.leader.ClusterMembers;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 import registry.server.raft.Consensus;
 import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ServerRoute;

@@ -16,8 +16,8 @@ import registry.api.HealthSummary.Subject;
 import registry.server.acl.policy.Authorizer;
 import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
-import registry.server.leader.MembershipView;
-import registry.server.leader.MembershipView.Peer;
+import registry.server.membership.MembershipView;
+import registry.server.membership.MembershipView.Peer;
 
 /**
  * Reports the problems that agents publish through gossip: expiring certificates, failed

@@ -24,7 +24,7 @@ import registry.rpc.ServerRequest;
 import registry.server.TestServer;
 import registry.server.health.summary.HealthEvaluator.Absence;
 import registry.server.health.summary.HealthEvaluator.Absent;
-import registry.server.leader.MembershipView;
+import registry.server.membership.MembershipView;
 import registry.server.state.State;
 
 /** Tests the states and messages of the health summary. */

@@ -12,8 +12,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.HealthSummary.Finding;
 import registry.server.TestServer.FakeMembers;
 import registry.server.acl.policy.Authorizer;
-import registry.server.leader.MembershipView;
-import registry.server.leader.MembershipView.State;
+import registry.server.membership.MembershipView;
+import registry.server.membership.MembershipView.State;
 
 class MemberFindingsTest {
     /** The lifetimes are one year (the default of {@code registry tls}) and one day. */

@@ -1,4 +1,4 @@
-package registry.server.leader;
+package registry.server.membership;
 
 import java.util.List;
 import java.util.Optional;
