@@ -288,7 +288,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                 new SnapshotScheduler(
                         new SnapshotStore(
                                 snapshotAgent, data.directory.path().resolve("snapshot-staging")),
-                        out -> asAgent.read(SnapshotEndpoint.save(false)).writeTo(out),
+                        out -> asAgent.call(SnapshotEndpoint.save(false)).writeTo(out),
                         snapshotAgent.interval(),
                         new SnapshotOwnerElection(cluster.membership, config.node().name()),
                         InstantSource.system()));
@@ -300,10 +300,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         certificates.read(sink);
         Server server = cluster.server;
         if (server != null) {
-            new StateGauges(
-                            new AgentTokenClient(server, server::processToken),
-                            config.node().datacenter())
-                    .read(sink);
+            new StateGauges(server.privilegedClient(), config.node().datacenter()).read(sink);
         }
         if (snapshots != null) {
             snapshots.read(sink);

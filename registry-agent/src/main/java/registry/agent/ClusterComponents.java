@@ -31,6 +31,7 @@ import registry.rpc.ServerClient;
 import registry.rpc.transport.Transport;
 import registry.rpc.transport.TransportTls;
 import registry.server.Server;
+import registry.server.ServerRoutes;
 import registry.server.acl.PrimaryDatacenter;
 import registry.server.autopilot.ClusterConsensus;
 import registry.server.config.ServerConfig;
@@ -170,7 +171,8 @@ final class ClusterComponents {
                 transport,
                 data.node.id(),
                 IpAddresses.withPort(config.addresses().advertise(), config.ports().server()),
-                others == null ? Datacenters.NONE : others);
+                others == null ? Datacenters.NONE : others,
+                ServerRoutes::find);
     }
 
     /** Clears a client agent's stored cluster ID. Blocks until it is written. */

@@ -30,17 +30,21 @@ public record RequestLimits(BodyLimits bodies) {
     private static final int MAX_QUOTED_LENGTH = 64;
 
     /**
-     * Checks everything but the body. These limits are fixed, so an agent also applies them before
-     * it sends a request.
+     * Checks everything but the size of the body. These limits are fixed, so an agent also applies
+     * them before it sends a request.
      *
      * @throws ApiException BAD_REQUEST if a limit is exceeded
      */
     public static void checkEnvelope(ServerRequest request) {
-        checkLength("RPC method", request.method(), MAX_HEADER_LENGTH);
+        checkLength("RPC method", request.route().name(), MAX_HEADER_LENGTH);
         checkLength("client address", request.client(), MAX_HEADER_LENGTH);
-        // The name of a read-only transaction is the transaction, which checkTxn limits.
-        if (!request.method().equals(ServerRequest.TXN_READ)) {
-            checkLength("name in the path", request.name(), MAX_LOOKUP_LENGTH);
+        checkLength("name in the path", request.name(), MAX_LOOKUP_LENGTH);
+        // A blocking query would retain its body for as long as it waits.
+        RpcRoute route = request.route();
+        if (request.body().length > 0
+                && route.kind() == RpcRoute.Kind.QUERY
+                && !route.has(RouteFlag.QUERY_BODY)) {
+            throw ApiException.badRequest("%s does not accept a request body", route.name());
         }
         if (request.token().length() > MAX_TOKEN_LENGTH) {
             throw ApiException.badRequest(

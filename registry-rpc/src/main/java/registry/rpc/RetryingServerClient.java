@@ -75,8 +75,8 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     }
 
     @Override
-    public ApiResponse read(ServerRequest request) throws InterruptedException {
-        return read(request, HOLD_MILLIS);
+    public ApiResponse call(ServerRequest request) throws InterruptedException {
+        return call(request, HOLD_MILLIS);
     }
 
     /**
@@ -84,7 +84,7 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
      *
      * @param holdMillis how long it does
      */
-    public ApiResponse read(ServerRequest request, int holdMillis) throws InterruptedException {
+    public ApiResponse call(ServerRequest request, int holdMillis) throws InterruptedException {
         RequestLimits.checkEnvelope(request);
         int hold = Math.clamp(holdMillis, 0, HOLD_MILLIS);
         if (request.isWrite()) {
@@ -100,9 +100,9 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
         readBegun = began;
         try {
             return send(
-                    request.consistency() == Consistency.STALE,
+                    request.allowsStale(),
                     attempts,
-                    target -> target.ask(request.since(began), attempts));
+                    target -> target.ask(request.withRemainingWait(began), attempts));
         } catch (ApiException e) {
             if (Thread.interrupted()) {
                 throw new InterruptedException();

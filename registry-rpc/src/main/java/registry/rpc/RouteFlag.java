@@ -1,39 +1,47 @@
 package registry.rpc;
 
-/** What is special about a route of the HTTP API, beside its handler. */
+/** A property of a route that generic code acts on, in the agent's HTTP API or on a server. */
 public enum RouteFlag {
-    /** {@code ?ns} and {@code X-Consul-Namespace} are refused: there is one namespace. */
+    /** Rejects {@code ?ns} and {@code X-Consul-Namespace}, because namespaces are not supported. */
     NAMESPACED,
-    /** {@code ?dc} has to be that of the agent. */
+    /** Rejects a {@code ?dc} other than the agent's own datacenter. */
     DATACENTER,
-    /** Another {@code ?dc} is answered by its servers, which check the token themselves. */
+    /** Leaves the ACL check to the remote servers if {@code ?dc} names another datacenter. */
     FORWARDED,
-    /** Its body names the datacenter, not {@code ?dc}. */
+    /** Takes the target datacenter from the request body instead of {@code ?dc}. */
     BODY_DATACENTER,
-    /** The name behind its path is a service's: who may not see it can't tell if it exists. */
+    /** The path ends in a service name. The response must not reveal that a hidden one exists. */
     OF_SERVICE,
-    /** The same for a node. */
+    /** The path ends in a node name. The response must not reveal that a hidden one exists. */
     OF_NODE,
-    /** Its answer is made of all rows, and not of those that the caller may see. */
-    WHOLE,
-    /** The body is a value of the key-value store, with that limit. */
+    /** The handler sees all rows, not only those that the caller's token may read. */
+    UNFILTERED,
+    /** The body is a KV value, limited by {@code kv_max_value_size}. */
     VALUE_BODY,
-    /** The body is a transaction, with that limit. */
+    /** The body is a transaction, limited by {@code txn_max_req_len}. */
     TXN_BODY,
-    /** The body may be too large for memory: the handler reads it as it comes. */
+    /** The route is a query that takes its arguments in the body. Other queries reject a body. */
+    QUERY_BODY,
+    /** The body may be too large for memory, so the handler streams it. */
     UPLOAD,
     /**
-     * The servers answer it, after a change if {@code ?index} is given. A server first looks for
-     * the answer in memory, on the thread that has read the head. That saves a third of the CPU.
+     * The servers respond from the replicated state. A server first tries to respond on the thread
+     * that parsed the request headers, which saves a third of the CPU time.
      */
     READ,
     /**
-     * It reads the catalogue: {@code discovery_max_stale} counts, and the answer says how
-     * consistent it is.
+     * The query reads the catalog: {@code discovery_max_stale} applies, and the response has the
+     * header {@code X-Consul-Effective-Consistency}.
      */
     DISCOVERY,
-    /** It may last: {@code ?index} or {@code ?hash} hold it until something changes. */
+    /** The response has node or service addresses, which {@code translate_wan_addrs} rewrites. */
+    ADDRESSES,
+    /** The response differs on every call, so agents do not cache it. */
+    UNCACHEABLE,
+    /** The agent has its own HTTP handler for this route and does not simply forward it. */
+    AGENT_HANDLER,
+    /** The agent may hold the request until something changes ({@code ?index}, {@code ?hash}). */
     WAITS,
-    /** It comes thousands of times a second. */
+    /** The route is called thousands of times per second, so it bypasses Javalin. */
     FREQUENT
 }

@@ -30,10 +30,10 @@ public final class RpcCodec {
 
     private static final byte FORWARDED = 1;
     private static final byte NUMBERED = 2;
-    private static final byte WRITES = 4;
-    private static final byte STREAMED = 8;
-    private static final byte RETRY = 16;
-    private static final int ASK_HEAD = 1 + 1 + Integer.BYTES + 3 * Long.BYTES;
+
+    private static final byte STREAMED = 4;
+    private static final byte RETRY = 8;
+    private static final int ASK_HEAD = 1 + 1 + 1 + Integer.BYTES + 3 * Long.BYTES;
 
     private static final byte KNOWN_LEADER = 1;
     private static final byte FILTERED = 2;
@@ -43,6 +43,7 @@ public final class RpcCodec {
     private static final byte FINE = 0;
     private static final byte ERROR = 1;
     private static final Consistency[] CONSISTENCIES = Consistency.values();
+    private static final RpcRoute.Kind[] ROUTE_KINDS = RpcRoute.Kind.values();
 
     private RpcCodec() {}
 
@@ -73,11 +74,14 @@ public final class RpcCodec {
                     (forwarded ? FORWARDED : 0)
                             | (write == null ? 0 : NUMBERED)
                             | (write != null && write.isRetry() ? RETRY : 0)
-                            | (request.isWrite() ? WRITES : 0)
                             | (request.streamed() ? STREAMED : 0);
             var texts = new ArrayList<String>();
             texts.addAll(
-                    List.of(request.method(), request.name(), request.token(), request.client()));
+                    List.of(
+                            request.route().name(),
+                            request.name(),
+                            request.token(),
+                            request.client()));
             request.params()
                     .forEach((name, values) ->
                             values.forEach(value -> {
@@ -92,6 +96,7 @@ public final class RpcCodec {
                     ASK_HEAD,
                     out ->
                             out.put((byte) flags)
+                                    .put((byte) request.route().kind().ordinal())
                                     .put((byte) request.consistency().ordinal())
                                     .putInt(patienceMillis)
                                     .putLong(id)
@@ -102,11 +107,13 @@ public final class RpcCodec {
                     request.body());
         }
 
-        public static RpcRequest of(byte[] bytes) throws MalformedFrameException {
+        public static RpcRequest of(byte[] bytes, RpcRoute.Lookup routes)
+                throws MalformedFrameException {
             return read(
                     bytes,
                     in -> {
                         byte flags = in.get();
+                        RpcRoute.Kind kind = ROUTE_KINDS[in.get()];
                         Consistency consistency = CONSISTENCIES[in.get()];
                         int patience = in.getInt();
                         long id = in.getLong();
@@ -133,18 +140,25 @@ public final class RpcCodec {
                                 id,
                                 write,
                                 new ServerRequest(
-                                        texts.get(0),
+                                        route(routes, texts.get(0), kind),
                                         texts.get(1),
                                         params,
                                         consistency,
                                         index,
                                         wait,
-                                        texts.get(2),
+                                        new Credential.Token(texts.get(2)),
                                         (flags & STREAMED) != 0,
                                         texts.get(3),
-                                        (flags & WRITES) == 0 ? null : ByteArrays.rest(in)));
+                                        ByteArrays.rest(in)));
                     });
         }
+    }
+
+    private static RpcRoute route(RpcRoute.Lookup routes, String name, RpcRoute.Kind kind) {
+        RpcRoute declared = routes.find(name);
+        return declared != null && declared.kind() == kind
+                ? declared
+                : new RpcRoute.Unknown(name, kind);
     }
 
     /** A head, texts behind their number, each behind its length, and more bytes. */

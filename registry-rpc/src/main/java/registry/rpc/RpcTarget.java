@@ -15,6 +15,6 @@ public interface RpcTarget {
 
     static RpcTarget local(ServerClient serverClient) {
         return (request, attempts) ->
-                WriteContext.as(attempts.id(), () -> serverClient.read(request));
+                WriteContext.as(attempts.id(), () -> serverClient.call(request));
     }
 }

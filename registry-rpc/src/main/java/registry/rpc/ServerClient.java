@@ -11,20 +11,24 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.json.Json;
 
-/** Requests that an agent sends to the servers, whichever of them answers. */
+/**
+ * A client for the servers of a datacenter. Callers do not need to know which server responds, or
+ * whether it runs in this process. Implementations are thread-safe.
+ */
 public interface ServerClient {
-    /** Changes some of what it passes on to another. */
+    /** A decorator that delegates every method it does not override. */
     interface Forwarding extends ServerClient {
+        /** Returns the delegate. */
         ServerClient serverClient();
 
         @Override
-        default ApiResponse read(ServerRequest request) throws InterruptedException {
-            return serverClient().read(request);
+        default ApiResponse call(ServerRequest request) throws InterruptedException {
+            return serverClient().call(request);
         }
 
         @Override
-        default @Nullable ApiResponse readNow(ServerRequest request) {
-            return serverClient().readNow(request);
+        default @Nullable ApiResponse tryQuery(ServerRequest request) {
+            return serverClient().tryQuery(request);
         }
 
         @Override
@@ -59,19 +63,43 @@ public interface ServerClient {
     }
 
     /**
-     * Reads, or writes through the log. Blocks until the answer is there: for a blocking query
-     * until its data changes or its time is up, for a write until it is durable on a quorum and
-     * applied. Interrupting the thread cancels a read.
+     * Sends a request of any {@linkplain RpcRoute.Kind kind} and waits for the response. A blocking
+     * query returns when its result changes or its wait time elapses. A write returns when it is
+     * durable on a quorum and applied. Interrupting the thread cancels a query.
      *
-     * @throws ApiException when refused (the text is for the user), without a leader, or when
-     *     overloaded
+     * @throws ApiException if the request is rejected, there is no leader, or the servers are
+     *     overloaded; the message is intended for the user
      */
-    ApiResponse read(ServerRequest request) throws InterruptedException;
+    ApiResponse call(ServerRequest request) throws InterruptedException;
 
-    /** Writes for this process itself: {@code value} goes as JSON. */
-    default ApiResponse write(String method, Object value) {
+    /**
+     * Like {@link #call(ServerRequest)}, but cancels the query after a timeout.
+     *
+     * @throws ApiException TIMEOUT if there is no response in time
+     */
+    default ApiResponse call(ServerRequest request, Duration timeout) throws InterruptedException {
+        var task = new FutureTask<>(() -> call(request));
+        Thread.ofVirtual().name("read").start(task);
         try {
-            return read(ServerRequest.write(method, Json.write(value)));
+            return task.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+        } catch (TimeoutException e) {
+            throw new ApiException(ApiException.Kind.TIMEOUT, "no answer in time", e);
+        } catch (ExecutionException e) {
+            throw ApiException.of(e);
+        } finally {
+            task.cancel(true);
+        }
+    }
+
+    /**
+     * Calls a write route with {@code body} encoded as JSON.
+     *
+     * @throws ApiException UNKNOWN if the thread is interrupted, because the write may still be
+     *     applied; otherwise as {@link #call(ServerRequest)}
+     */
+    default ApiResponse write(RpcRoute route, Object body) {
+        try {
+            return call(ServerRequest.of(route).withBody(Json.write(body)));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new ApiException(ApiException.Kind.UNKNOWN, "interrupted", e);
@@ -79,38 +107,19 @@ public interface ServerClient {
     }
 
     /**
-     * The same for those who can't wait longer than {@code limit}.
-     *
-     * @throws ApiException TIMEOUT when there is no answer by then
+     * Serves a cheap query from the state in this process without blocking. Returns null if that is
+     * not possible or the query fails; the caller then uses {@link #call(ServerRequest)}.
      */
-    default ApiResponse read(ServerRequest request, Duration limit) throws InterruptedException {
-        var reading = new FutureTask<>(() -> read(request));
-        Thread.ofVirtual().name("read").start(reading);
-        try {
-            return reading.get(limit.toMillis(), TimeUnit.MILLISECONDS);
-        } catch (TimeoutException e) {
-            throw new ApiException(ApiException.Kind.TIMEOUT, "no answer in time", e);
-        } catch (ExecutionException e) {
-            throw ApiException.of(e);
-        } finally {
-            reading.cancel(true);
-        }
-    }
-
-    /**
-     * The answer, if this process has the state and the answer is short; else null, also for an
-     * error. Never blocks.
-     */
-    default @Nullable ApiResponse readNow(ServerRequest request) {
+    default @Nullable ApiResponse tryQuery(ServerRequest request) {
         return null;
     }
 
-    /** The leader's RPC address as {@code ip:port}, empty while none is known. */
+    /** Returns the leader's RPC address as {@code ip:port}, or "" if no leader is known. */
     default String leader() {
         return "";
     }
 
-    /** The RPC addresses of all voters as {@code ip:port}, as far as they are known. */
+    /** Returns the RPC addresses of the known voters as {@code ip:port}. */
     default List<String> peers() {
         return List.of();
     }
@@ -126,12 +135,12 @@ public interface ServerClient {
      */
     default void abandonBlockedReads() {}
 
-    /** The servers of another datacenter. All is refused while none of that name is known. */
+    /** Returns a client for another datacenter. Its calls fail while the datacenter is unknown. */
     default ServerClient in(String datacenter) {
-        return request -> read(request.in(datacenter));
+        return request -> call(request.in(datacenter));
     }
 
-    /** The other datacenters that can be asked, the nearest first. */
+    /** Returns the other known datacenters, nearest first. */
     default List<String> datacenters() {
         return List.of();
     }

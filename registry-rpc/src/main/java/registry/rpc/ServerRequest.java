@@ -13,194 +13,239 @@ import registry.api.json.Strings;
 import registry.common.util.ByteArrays;
 
 /**
- * What somebody wants of the servers: a read, and how long it may block until its answer changes,
- * or a write.
+ * A request from an agent to the servers.
  *
- * @param method the {@link ServerRoute#name} of its route: one of the constants here, or method and
- *     path of a route that HTTP clients have, too
- * @param name the node, service, key, prefix or check state; empty for methods without one
- * @param params only those parameters that the method uses, by their name in the URL ({@code tag},
- *     {@code node-meta}, {@code near}, {@code passing}, {@code pretty}, {@code recurse}, {@code
- *     keys}, {@code separator}, {@code raw}); a flag has the value ""
- * @param minIndex block until the index is above this one; 0 answers at once
- * @param maxWait the longest time to block, jitter included; ignored when {@code minIndex} is 0
- * @param token the secret of the caller's token; empty for the anonymous one
- * @param streamed whether a large answer may be a {@link StreamingBody}
- * @param client who asks: how many long reads of one run at a time is limited. Empty for the agent
- *     itself
- * @param body null for a read
+ * @param route the operation to perform
+ * @param name the variable part of the URL path, such as a key or a service name; empty if the
+ *     route has none
+ * @param params the query parameters, by their name in the URL; a flag has the value ""
+ * @param minIndex a query blocks until its index exceeds this value; 0 means that it does not block
+ * @param maxWait the longest time to block, including jitter; ignored if {@code minIndex} is 0
+ * @param streamed whether the caller accepts a large response as a {@link StreamingBody}
+ * @param client identifies the HTTP client for per-client limits; empty for the agent itself
+ * @param body empty if the request has none; must not be modified
  */
 public record ServerRequest(
-        String method,
+        RpcRoute route,
         String name,
         Map<String, List<String>> params,
         Consistency consistency,
         long minIndex,
         Duration maxWait,
-        String token,
+        Credential credential,
         boolean streamed,
         String client,
-        byte @Nullable [] body)
+        byte[] body)
         implements ApiResponse.JsonFormat {
-    private static final String DATACENTER = "dc";
+    /** Names the target datacenter. Every route accepts it. */
+    public static final String DATACENTER_PARAM = "dc";
 
-    /** What an agent registers of its own node: the checks say since when they have their state. */
-    public static final String CATALOG_REGISTER = "Catalog.Register";
+    /** Requests indented JSON. Every route accepts it. */
+    public static final String PRETTY_PARAM = "pretty";
 
-    /** The {@link registry.api.HealthSummary}; a {@code service} is reported even if it is well. */
-    public static final String HEALTH_SUMMARY = "Health.Summary";
-
-    /** How many rows there are, for the figures of a server. */
-    public static final String INTERNAL_COUNTS = "Internal.Counts";
-
-    public static final String QUERY_EXECUTE = "GET /v1/query/*/execute";
-
-    /**
-     * The same for a query of another datacenter: the name is its {@link
-     * registry.api.PreparedQuery.ServiceQuery} as JSON.
-     */
-    public static final String QUERY_RUN = "PreparedQuery.Run";
-
-    /**
-     * What the token of the request is given, as {@link registry.server.acl.policy.ResolvedToken}.
-     */
-    public static final String ACL_GRANT = "ACL.Grant";
-
-    /** What a server has refused, as {@link registry.server.acl.policy.AclDenials.Refusal}. */
-    public static final String ACL_REFUSALS = "ACL.Refusals";
-
-    /**
-     * All tokens, policies and roles, for datacenters that copy them; nothing at the index {@code
-     * known}.
-     */
-    public static final String ACL_SOURCE = "ACL.Source";
-
-    /** The leader's RPC address, for agents of other datacenters. */
-    public static final String STATUS_LEADER = "Status.Leader";
-
-    /** Those of the voters. */
-    public static final String STATUS_PEERS = "Status.Peers";
-
-    /** A transaction that only reads; the name is the {@link registry.api.Txn} as JSON. */
-    public static final String TXN_READ = "Txn.Read";
-
-    /** One that writes; the body is the {@link registry.api.Txn} as JSON. */
-    public static final String TXN_APPLY = "Txn.Apply";
-
-    /** A read that is answered at once, with the rights that the current thread uses. */
-    public static ServerRequest now(String method, String name, Map<String, List<String>> params) {
+    /** Returns a non-blocking request without a body, with the token of {@link TokenContext}. */
+    public static ServerRequest of(RpcRoute route, String name, Map<String, List<String>> params) {
         return new ServerRequest(
-                method,
+                route,
                 name,
                 params,
                 Consistency.DEFAULT,
                 0,
                 Duration.ZERO,
-                TokenContext.secret(),
+                new Credential.Token(TokenContext.secret()),
                 false,
                 "",
-                null);
+                ByteArrays.NONE);
     }
 
-    /** A write with the rights that the current thread uses. */
-    public static ServerRequest write(String method, byte[] body) {
-        return now(method, "", Map.of()).with(body);
+    /** Like {@link #of(RpcRoute, String, Map)}, without parameters. */
+    public static ServerRequest of(RpcRoute route, String name) {
+        return of(route, name, Map.of());
     }
 
-    public ServerRequest with(byte[] raw) {
+    /** Like {@link #of(RpcRoute, String, Map)}, without a name or parameters. */
+    public static ServerRequest of(RpcRoute route) {
+        return of(route, "");
+    }
+
+    /**
+     * Returns a non-blocking request for another route that has this request's datacenter,
+     * consistency mode, credential and client.
+     */
+    public ServerRequest derive(RpcRoute route, String name, Map<String, List<String>> params) {
         return new ServerRequest(
-                method, name, params, consistency, minIndex, maxWait, token, streamed, client, raw);
-    }
-
-    /** Whether it may change something: then the leader alone answers it, and once. */
-    public boolean isWrite() {
-        return body != null;
-    }
-
-    /** Another read of the same servers: at once, as consistent and with the same rights. */
-    public ServerRequest asking(String other, String of, Map<String, List<String>> by) {
-        return new ServerRequest(
-                        other, of, by, consistency, 0, Duration.ZERO, token, false, client, null)
+                        route,
+                        name,
+                        params,
+                        consistency,
+                        0,
+                        Duration.ZERO,
+                        credential,
+                        false,
+                        client,
+                        ByteArrays.NONE)
                 .in(datacenter());
     }
 
-    public ServerRequest with(Consistency other) {
+    public ServerRequest withBody(byte[] body) {
         return new ServerRequest(
-                method, name, params, other, minIndex, maxWait, token, streamed, client, body);
+                route,
+                name,
+                params,
+                consistency,
+                minIndex,
+                maxWait,
+                credential,
+                streamed,
+                client,
+                body);
+    }
+
+    public ServerRequest with(Consistency consistency) {
+        return new ServerRequest(
+                route,
+                name,
+                params,
+                consistency,
+                minIndex,
+                maxWait,
+                credential,
+                streamed,
+                client,
+                body);
+    }
+
+    public ServerRequest with(Credential credential) {
+        return new ServerRequest(
+                route,
+                name,
+                params,
+                consistency,
+                minIndex,
+                maxWait,
+                credential,
+                streamed,
+                client,
+                body);
+    }
+
+    public ServerRequest withToken(String secret) {
+        return with(new Credential.Token(secret));
+    }
+
+    public ServerRequest withClient(String client) {
+        return new ServerRequest(
+                route,
+                name,
+                params,
+                consistency,
+                minIndex,
+                maxWait,
+                credential,
+                streamed,
+                client,
+                body);
+    }
+
+    /** Returns a copy that does or does not accept a {@link StreamingBody}. */
+    public ServerRequest streamed(boolean streamed) {
+        return new ServerRequest(
+                route,
+                name,
+                params,
+                consistency,
+                minIndex,
+                maxWait,
+                credential,
+                streamed,
+                client,
+                body);
+    }
+
+    /** Returns a copy that blocks until its index exceeds {@code minIndex}. */
+    public ServerRequest waiting(long minIndex, Duration maxWait) {
+        return new ServerRequest(
+                route,
+                name,
+                params,
+                consistency,
+                minIndex,
+                maxWait,
+                credential,
+                streamed,
+                client,
+                body);
     }
 
     /**
-     * The same read, which blocks until its index exceeds {@code index}, at most for {@code hold}.
-     */
-    public ServerRequest waiting(long index, Duration hold) {
-        return new ServerRequest(
-                method, name, params, consistency, index, hold, token, streamed, client, body);
-    }
-
-    /**
-     * The same read for the rest of its time; itself if it does not block.
+     * Returns a copy for a retry that blocks only for the rest of {@link #maxWait}.
      *
-     * @param began by {@link System#nanoTime}
+     * @param startNanos the {@link System#nanoTime} of the first attempt
      */
-    ServerRequest since(long began) {
+    ServerRequest withRemainingWait(long startNanos) {
         if (minIndex == 0) {
             return this;
         }
-        Duration left = maxWait.minusNanos(System.nanoTime() - began);
-        return waiting(minIndex, left.isNegative() ? Duration.ZERO : left);
+        Duration remaining = maxWait.minusNanos(System.nanoTime() - startNanos);
+        return waiting(minIndex, remaining.isNegative() ? Duration.ZERO : remaining);
     }
 
-    /** The same with the rights of another token. */
-    public ServerRequest withToken(String own) {
-        return new ServerRequest(
-                method, name, params, consistency, minIndex, maxWait, own, streamed, client, body);
-    }
-
-    public ServerRequest askedBy(String other) {
-        return new ServerRequest(
-                method, name, params, consistency, minIndex, maxWait, token, streamed, other, body);
-    }
-
-    /** The same for the servers of another datacenter; for those that are asked if it is empty. */
+    /** Returns a copy for the given datacenter, or for the local one if the name is empty. */
     public ServerRequest in(String datacenter) {
         if (datacenter.equals(datacenter())) {
             return this;
         }
-        var by = new TreeMap<>(params);
-        by.remove(DATACENTER);
+        var changed = new TreeMap<>(params);
+        changed.remove(DATACENTER_PARAM);
         if (!datacenter.isEmpty()) {
-            by.put(DATACENTER, List.of(datacenter));
+            changed.put(DATACENTER_PARAM, List.of(datacenter));
         }
         return new ServerRequest(
-                method, name, by, consistency, minIndex, maxWait, token, streamed, client, body);
+                route,
+                name,
+                changed,
+                consistency,
+                minIndex,
+                maxWait,
+                credential,
+                streamed,
+                client,
+                body);
     }
 
-    /** Whose servers shall answer; empty for those that are asked. */
+    /** Returns the target datacenter, or "" for the local one. */
     public String datacenter() {
-        return first(DATACENTER);
+        List<String> values = params.get(DATACENTER_PARAM);
+        return values == null || values.isEmpty() ? "" : values.getFirst();
     }
 
-    /** The same for a reader that takes a large answer as it comes, or needs all of it at once. */
-    public ServerRequest streamed(boolean may) {
-        return new ServerRequest(
-                method, name, params, consistency, minIndex, maxWait, token, may, client, body);
+    /** Returns the secret of the caller's ACL token, or "" if there is none. */
+    public String token() {
+        return credential.secret();
     }
 
-    /** Empty for a read. */
-    @Override
-    public byte[] body() {
-        return body == null ? ByteArrays.NONE : body;
+    public boolean isWrite() {
+        return route.kind() == RpcRoute.Kind.WRITE;
     }
 
-    /** {@code value} as JSON in the form that the request wants. */
+    /** Returns whether a server other than the leader may respond. */
+    public boolean allowsStale() {
+        return consistency == Consistency.STALE && route.kind() == RpcRoute.Kind.QUERY;
+    }
+
+    /** Returns whether the caller wants indented JSON. */
+    public boolean pretty() {
+        return params.containsKey(PRETTY_PARAM);
+    }
+
     @Override
     public byte[] json(@Nullable Object value) {
-        return has("pretty") ? Json.writePretty(value) : Json.write(value);
+        return pretty() ? Json.writePretty(value) : Json.write(value);
     }
 
-    /** The same for what may be too large for memory. */
+    /** Writes a value as JSON in the requested format, without buffering all of it. */
     public void writeJson(@Nullable Object value, OutputStream out) throws IOException {
-        if (has("pretty")) {
+        if (pretty()) {
             Json.writePretty(value, out);
         } else {
             Json.write(value, out);
@@ -208,35 +253,60 @@ public record ServerRequest(
     }
 
     /**
-     * What stands behind the route's path.
+     * Returns {@link #name()} for a route that requires it.
      *
-     * @param what such as {@code "node name"}, for the refusal when there is nothing
+     * @param description for the error message, such as {@code "node name"}
+     * @throws ApiException BAD_REQUEST if the name is empty
      */
-    public String name(String what) {
+    public String name(String description) {
         if (name.isEmpty()) {
-            throw ApiException.badRequest("Missing " + what);
+            throw ApiException.badRequest("Missing " + description);
         }
         return name;
     }
 
+    /**
+     * Returns whether the request has a parameter.
+     *
+     * @throws IllegalStateException if the route does not declare the parameter
+     */
     public boolean has(String param) {
+        requireDeclared(param);
         return params.containsKey(param);
     }
 
-    /** The values of a repeatable parameter; empty when it is absent. */
+    /**
+     * Returns all values of a parameter, or an empty list if it is absent.
+     *
+     * @throws IllegalStateException if the route does not declare the parameter
+     */
     public List<String> all(String param) {
+        requireDeclared(param);
         return params.getOrDefault(param, List.of());
     }
 
-    /** The first value of a parameter; empty text when it is absent. */
+    /**
+     * Returns the first value of a parameter, or "" if it is absent.
+     *
+     * @throws IllegalStateException if the route does not declare the parameter
+     */
     public String first(String param) {
         List<String> values = all(param);
         return values.isEmpty() ? "" : values.getFirst();
     }
 
-    /** Returns an upper bound on the heap that the strings of this request occupy, in bytes. */
+    /** Agents forward only declared parameters, so any other one would always appear absent. */
+    private void requireDeclared(String param) {
+        if (!route.accepts(param)) {
+            throw new IllegalStateException(
+                    "route %s reads the undeclared query parameter \"%s\": add it to the route's declaration"
+                            .formatted(route.name(), param));
+        }
+    }
+
+    /** Returns an upper bound on the heap that this request's data occupies, in bytes. */
     public long heapBytes() {
-        long bytes = Strings.heapBytes(name) + Strings.heapBytes(token);
+        long bytes = Strings.heapBytes(name) + Strings.heapBytes(token()) + body.length;
         for (Map.Entry<String, List<String>> param : params.entrySet()) {
             for (String value : param.getValue()) {
                 bytes += Strings.heapBytes(param.getKey()) + Strings.heapBytes(value);
@@ -245,9 +315,9 @@ public record ServerRequest(
         return bytes;
     }
 
-    /** Without the secret. */
+    /** Omits the token and the body, which may contain secrets. */
     @Override
     public String toString() {
-        return method + " " + name + " " + params + " " + consistency + " " + minIndex;
+        return route.name() + " " + name + " " + params + " " + consistency + " " + minIndex;
     }
 }

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
@@ -17,7 +16,7 @@ import registry.api.json.Json;
 
 /** Two servers that fail as they are told. */
 class RetryingServerClientTest {
-    private static final String METHOD = "Test.Apply";
+    private static final RpcRoute WRITE = new RpcRoute.Unknown("Test.Write", RpcRoute.Kind.WRITE);
     private static final ApiResponse REPLY = ApiResponse.json(new byte[0]).withIndex(1);
 
     private final List<@Nullable RequestId> sent = new CopyOnWriteArrayList<>();
@@ -77,10 +76,10 @@ class RetryingServerClientTest {
     @Test
     void aWriteInDoubtIsSentToAnotherServerUnderTheSameId() {
         first.failures.add(Kind.UNKNOWN);
-        assertThat(router.write(METHOD, "x").body()).isEqualTo(Json.write("second"));
+        assertThat(router.write(WRITE, "x").body()).isEqualTo(Json.write("second"));
         assertThat(sent).hasSize(2).doesNotContainNull();
         assertThat(sent.get(1)).isEqualTo(sent.get(0).asRetry());
-        router.write(METHOD, "y");
+        router.write(WRITE, "y");
         assertThat(Objects.requireNonNull(sent.get(2)).number())
                 .isGreaterThan(Objects.requireNonNull(sent.get(1)).number());
     }
@@ -90,17 +89,18 @@ class RetryingServerClientTest {
         severalCanApply = false;
         first.failures.addAll(List.of(Kind.NO_LEADER, Kind.UNKNOWN));
         second.failures.add(Kind.UNKNOWN);
-        assertThatThrownBy(() -> router.write(METHOD, "x")).hasMessage("second");
+        assertThatThrownBy(() -> router.write(WRITE, "x")).hasMessage("second");
         assertThat(sent).hasSize(2).containsOnlyNulls();
     }
 
     @Test
     void aReadIsAskedElsewhereWhenTheServerHasNoLeader() throws InterruptedException {
         first.failures.add(Kind.NO_LEADER);
-        ServerRequest read = ServerRequest.now("Test.Read", "x", Map.of());
-        assertThat(router.read(read)).isEqualTo(REPLY);
+        ServerRequest read =
+                ServerRequest.of(new RpcRoute.Unknown("Test.Read", RpcRoute.Kind.QUERY), "x");
+        assertThat(router.call(read)).isEqualTo(REPLY);
         first.failures.add(Kind.REFUSED);
-        assertThatThrownBy(() -> router.read(read)).hasMessage("first");
+        assertThatThrownBy(() -> router.call(read)).hasMessage("first");
         assertThat(router.pendingCalls()).isZero();
     }
 }

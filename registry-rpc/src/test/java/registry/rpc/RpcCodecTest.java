@@ -9,28 +9,34 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import registry.common.util.ByteArrays;
 
 class RpcCodecTest {
+    private static final RpcRoute QUERY = new RpcRoute.Unknown("Test.Query", RpcRoute.Kind.QUERY);
+    private static final RpcRoute.Lookup NO_ROUTES = _ -> null;
     private static final ServerRequest READ =
             new ServerRequest(
-                    "GET /v1/kv/",
+                    QUERY,
                     "a \"b\" \u00e9",
                     Map.of("raw", List.of(""), "tag", List.of("x", "y")),
                     Consistency.STALE,
                     -7,
                     Duration.ofMillis(90_500),
-                    "s3cret",
+                    new Credential.Token("s3cret"),
                     true,
                     "10.0.0.1",
-                    null);
+                    ByteArrays.NONE);
 
     @Test
     void whatIsReadIsWhatWasWritten() throws RpcCodec.MalformedFrameException {
         var read = new RpcCodec.RpcRequest(true, 5, 6, null, READ);
-        assertThat(RpcCodec.RpcRequest.of(read.bytes())).isEqualTo(read);
+        assertThat(RpcCodec.RpcRequest.of(read.bytes(), NO_ROUTES))
+                .usingRecursiveComparison()
+                .isEqualTo(read);
         var id = new RequestId("client", 7, 3).asRetry();
-        var write = new RpcCodec.RpcRequest(false, 5, 6, id, READ.with("value".getBytes(UTF_8)));
-        assertThat(RpcCodec.RpcRequest.of(write.bytes()))
+        var write =
+                new RpcCodec.RpcRequest(false, 5, 6, id, READ.withBody("value".getBytes(UTF_8)));
+        assertThat(RpcCodec.RpcRequest.of(write.bytes(), NO_ROUTES))
                 .usingRecursiveComparison()
                 .isEqualTo(write);
     }
@@ -49,8 +55,28 @@ class RpcCodecTest {
         byte[] whole = new RpcCodec.RpcRequest(false, 1, 2, null, READ).bytes();
         for (int length = 0; length < whole.length; length++) {
             byte[] cut = Arrays.copyOf(whole, length);
-            assertThatThrownBy(() -> RpcCodec.RpcRequest.of(cut))
+            assertThatThrownBy(() -> RpcCodec.RpcRequest.of(cut, NO_ROUTES))
                     .isInstanceOf(RpcCodec.MalformedFrameException.class);
         }
+    }
+
+    @Test
+    void serverAuthorityArrivesAsAnonymousToken() throws Exception {
+        var sent =
+                new RpcCodec.RpcRequest(
+                        true, 0, 1, null, READ.with(Credential.ServerAuthority.INSTANCE));
+
+        var received = RpcCodec.RpcRequest.of(sent.bytes(), NO_ROUTES);
+
+        assertThat(received.request().credential()).isEqualTo(new Credential.Token(""));
+    }
+
+    @Test
+    void resolvesRouteOnlyIfItsKindMatches() throws Exception {
+        byte[] frame = new RpcCodec.RpcRequest(false, 0, 1, null, READ).bytes();
+        var write = new RpcRoute.Unknown(QUERY.name(), RpcRoute.Kind.WRITE);
+
+        assertThat(RpcCodec.RpcRequest.of(frame, _ -> QUERY).request().route()).isSameAs(QUERY);
+        assertThat(RpcCodec.RpcRequest.of(frame, _ -> write).request().isWrite()).isFalse();
     }
 }

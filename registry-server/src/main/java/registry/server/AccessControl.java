@@ -2,12 +2,11 @@ package registry.server;
 
 import java.util.HashMap;
 import java.util.Map;
-import java.util.UUID;
 import java.util.function.Predicate;
 import org.pcollections.HashTreePMap;
 import org.pcollections.PSortedMap;
 import registry.api.ApiException;
-import registry.api.PreparedQuery;
+import registry.rpc.Credential;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
 import registry.server.acl.policy.Authorizer;
@@ -15,6 +14,7 @@ import registry.server.acl.policy.CompiledPolicy;
 import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
 import registry.server.acl.policy.TokenResolver;
+import registry.server.catalog.CatalogEndpoint;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.HealthHistoryTable;
 import registry.server.catalog.IndexKeys;
@@ -24,6 +24,7 @@ import registry.server.preparedquery.QueryTable;
 import registry.server.raft.Consensus;
 import registry.server.rpc.AclFilter;
 import registry.server.rpc.EndpointRegistry;
+import registry.server.rpc.ServerRoute;
 import registry.server.session.SessionTable;
 import registry.server.state.State;
 import registry.server.state.Table;
@@ -34,9 +35,6 @@ final class AccessControl implements AclFilter {
     private final TokenResolver tokens;
     private final EndpointRegistry handlers;
     private final Consensus consensus;
-
-    /** Known by its identity too: no text from outside is this object. */
-    private final String processToken = UUID.randomUUID().toString();
 
     AccessControl(TokenResolver tokens, EndpointRegistry handlers, Consensus consensus) {
         this.tokens = tokens;
@@ -49,30 +47,23 @@ final class AccessControl implements AclFilter {
         if (tokens == TokenResolver.OFF) {
             return Authorizer.ALLOW_ALL;
         }
-        Authorizer caller = resolve(state, request.token());
+        Authorizer caller = resolve(state, request.credential());
         handlers.check(state, caller, request);
-        if (request.method().equals(ServerRequest.QUERY_EXECUTE)) {
-            PreparedQuery query = QueryTable.resolve(state, request.name());
-            if (query != null && !query.token().isEmpty()) {
-                // It runs with its own token instead of the caller's.
-                return resolve(state, query.token());
-            }
-        }
-        return caller;
+        String override = ServerRoute.queryOptions(request).tokenOverride(state, request);
+        return override.isEmpty() ? caller : resolve(state, new Credential.Token(override));
     }
 
-    String processToken() {
-        return processToken;
-    }
-
-    /** The holder of a secret. */
-    @SuppressWarnings("ReferenceEquality")
-    Authorizer resolve(State state, String secret) {
-        if (secret == processToken) {
+    /**
+     * Returns the permissions that a credential grants.
+     *
+     * @throws ApiException FORBIDDEN for an unknown token, or NO_LEADER if only the leader can tell
+     */
+    Authorizer resolve(State state, Credential credential) {
+        if (credential instanceof Credential.ServerAuthority) {
             return Authorizer.ALLOW_ALL;
         }
         try {
-            return tokens.resolve(state, secret);
+            return tokens.resolve(state, credential.secret());
         } catch (ApiException e) {
             // A new token may not have arrived here yet. The leader knows it, once it has made the
             // tokens that always exist.
@@ -87,7 +78,7 @@ final class AccessControl implements AclFilter {
         if (caller.rules().equals(CompiledPolicy.ALL)) {
             return state;
         }
-        if (handlers.is(RouteFlag.WHOLE, request)) {
+        if (request.route().has(RouteFlag.UNFILTERED)) {
             // Nothing is hidden, but the keys that a transaction examines are counted.
             var all = new FilteredTables(state, new HashMap<>(state.tables()), onRow);
             all.only(KvTable.PAIRS, row -> true);
@@ -96,7 +87,7 @@ final class AccessControl implements AclFilter {
         var shown = new FilteredTables(state, new HashMap<>(), onRow);
         shown.only(CatalogTable.NODES, row -> sees(caller, row.node(), ""));
         boolean namesOnly =
-                request.method().equals("GET /v1/catalog/services")
+                request.route() == CatalogEndpoint.SERVICES
                         && !request.has("node-meta")
                         && !request.has("filter");
         shown.only(
@@ -126,18 +117,13 @@ final class AccessControl implements AclFilter {
             return hidden;
         }
         String name = request.name();
-        if (handlers.is(RouteFlag.OF_SERVICE, request)) {
+        if (request.route().has(RouteFlag.OF_SERVICE)) {
             return rules.allow(Permission.read(Resource.SERVICE, name))
                     ? hidden
                     : rules.grantSomeBelow(Permission.read(Resource.NODE, ""));
         }
-        if (request.method().equals("GET /v1/kv/")) {
-            Permission keys = Permission.read(Resource.KEY, name);
-            boolean many = request.has("keys") || request.has("recurse");
-            return many && rules.grantSomeBelow(keys) && !rules.allowBelow(keys);
-        }
-        return hidden
-                && (!handlers.is(RouteFlag.OF_NODE, request)
+        return ServerRoute.queryOptions(request).reportsFiltered(rules, request, hidden)
+                && (!request.route().has(RouteFlag.OF_NODE)
                         || rules.allow(Permission.read(Resource.NODE, name)));
     }
 
@@ -146,7 +132,7 @@ final class AccessControl implements AclFilter {
             State state, Authorizer caller, ServerRequest request) {
         String name = request.name();
         boolean seen =
-                !handlers.is(RouteFlag.OF_SERVICE, request)
+                !request.route().has(RouteFlag.OF_SERVICE)
                         || caller.allows(Permission.read(Resource.SERVICE, name))
                         || CatalogTable.instancesOf(state, name).stream()
                                 .map(instance -> instance.service().service())

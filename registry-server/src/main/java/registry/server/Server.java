@@ -14,6 +14,7 @@ import registry.api.CatalogDeregistration;
 import registry.api.HealthCheck;
 import registry.common.os.HeapMonitor;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.Freshness;
 import registry.rpc.RequestLimits;
 import registry.rpc.ServerClient;
@@ -48,6 +49,7 @@ import registry.server.leader.RepeatedTagsLimit;
 import registry.server.leader.SerfHealthReconciler;
 import registry.server.membership.MembershipView;
 import registry.server.operator.OperatorEndpoint;
+import registry.server.operator.StatusEndpoint;
 import registry.server.preparedquery.QueryEndpoint;
 import registry.server.raft.Consensus;
 import registry.server.raft.StateMachine;
@@ -55,8 +57,6 @@ import registry.server.rpc.BlockingQueries;
 import registry.server.rpc.EndpointRegistry;
 import registry.server.rpc.FieldLimits;
 import registry.server.rpc.Proposer;
-import registry.server.rpc.ReadPlan;
-import registry.server.rpc.ServerRoute;
 import registry.server.session.SessionEndpoint;
 import registry.server.session.SessionTimers;
 import registry.server.snapshot.RestoreOp;
@@ -70,15 +70,6 @@ import registry.server.txn.TxnEndpoint;
 public final class Server implements ServerClient, AutoCloseable {
     /** How long deleted keys are remembered for blocking queries. */
     private static final Duration TOMBSTONE_TTL = Duration.ofMinutes(15);
-
-    private static final List<ServerRoute<Server>> STATUS =
-            List.of(
-                    ServerRoute.read(
-                            ServerRequest.STATUS_LEADER,
-                            (server, _) -> ReadPlan.now((_, _) -> server.leader())),
-                    ServerRoute.read(
-                            ServerRequest.STATUS_PEERS,
-                            (server, _) -> ReadPlan.now((_, _) -> server.peers())));
 
     /** The HTTP status of a transaction that was rolled back. */
     private static final int CONFLICT = 409;
@@ -168,8 +159,7 @@ public final class Server implements ServerClient, AutoCloseable {
         var operator =
                 new OperatorEndpoint(
                         requestProposer, this.consensus, members, autopilot, config.datacenter());
-        handlers.add(OperatorEndpoint.ROUTES, operator)
-                .add(List.of(OperatorEndpoint.SERVERS), operator);
+        handlers.add(OperatorEndpoint.ROUTES, operator);
         judgements =
                 new HealthSummaryEndpoint(
                         store,
@@ -181,7 +171,7 @@ public final class Server implements ServerClient, AutoCloseable {
         handlers.add(HealthSummaryEndpoint.ROUTES, judgements);
         registerOthers(config, members, rules);
         access = new AccessControl(tokens, handlers, this.consensus);
-        blockingReads = new BlockingQueries(store, this.consensus, handlers::read, answers, access);
+        blockingReads = new BlockingQueries(store, this.consensus, handlers::plan, answers, access);
         var catalogMembers =
                 new CatalogMembers(
                         members, store, this.consensus, config.acl().enabled(), nanoTime);
@@ -251,7 +241,7 @@ public final class Server implements ServerClient, AutoCloseable {
                         consensus,
                         () -> copier));
         handlers.add(UiEndpoint.ROUTES, new UiEndpoint());
-        handlers.add(STATUS, this);
+        handlers.add(StatusEndpoint.ROUTES, new StatusEndpoint(this));
     }
 
     /**
@@ -301,9 +291,9 @@ public final class Server implements ServerClient, AutoCloseable {
         copier = new AclReplicator(primary, store, proposer, consensus::isReadyLeader);
     }
 
-    /** The secret of a token that allows this process to read everything here. */
-    public String processToken() {
-        return access.processToken();
+    /** Returns a client whose requests this server handles locally, with every permission. */
+    public ServerClient privilegedClient() {
+        return request -> call(request.with(Credential.ServerAuthority.INSTANCE));
     }
 
     EndpointRegistry handlers() {
@@ -311,8 +301,23 @@ public final class Server implements ServerClient, AutoCloseable {
     }
 
     @Override
-    public ApiResponse read(ServerRequest request) throws InterruptedException {
-        return request.isWrite() ? write(request) : blockingReads.read(request);
+    public ApiResponse call(ServerRequest request) throws InterruptedException {
+        return switch (request.route().kind()) {
+            case QUERY -> blockingReads.read(request);
+            case LEADER_QUERY -> leaderQuery(request);
+            case WRITE -> write(request);
+        };
+    }
+
+    private ApiResponse leaderQuery(ServerRequest request) throws InterruptedException {
+        State state = store.current();
+        ApiResponse response =
+                handlers.handle(state, access.resolve(state, request.credential()), request);
+        // Checked last, so that errors that need no leader, such as "ACL support disabled", win.
+        if (!consensus.isReadyLeader()) {
+            throw ApiException.noLeader();
+        }
+        return response;
     }
 
     private ApiResponse write(ServerRequest request) throws InterruptedException {
@@ -320,9 +325,10 @@ public final class Server implements ServerClient, AutoCloseable {
         boolean mayUseLog = false;
         ApiResponse answer;
         try {
-            Authorizer caller = access.resolve(state, request.token());
+            Authorizer caller = access.resolve(state, request.credential());
             mayUseLog = allowsAnonymous || !caller.accessor().equals(Authorizer.ANONYMOUS);
-            answer = TokenContext.as(request.token(), () -> handlers.write(state, caller, request));
+            answer =
+                    TokenContext.as(request.token(), () -> handlers.handle(state, caller, request));
         } catch (ApiException e) {
             if (e.kind().isRejection()) {
                 retryFence.confirm(e, mayUseLog);
@@ -336,7 +342,7 @@ public final class Server implements ServerClient, AutoCloseable {
     }
 
     @Override
-    public @Nullable ApiResponse readNow(ServerRequest request) {
+    public @Nullable ApiResponse tryQuery(ServerRequest request) {
         return blockingReads.readNow(request);
     }
 

@@ -18,6 +18,8 @@ import registry.server.acl.policy.Authorizer;
 import registry.server.acl.policy.CompiledPolicy;
 import registry.server.acl.policy.Rule;
 import registry.server.config.AclConfig;
+import registry.server.health.summary.HealthSummaryEndpoint;
+import registry.server.txn.TxnEndpoint;
 
 /** Verifies that reads which examine many hidden rows are throttled per client. */
 class ExpensiveReadsTest {
@@ -60,7 +62,7 @@ class ExpensiveReadsTest {
 
     private static ServerRequest getTree(String prefix) {
         String txn = "{\"Ops\":[{\"KV\":{\"Verb\":\"get-tree\",\"Key\":\"%s\"}}]}";
-        return read(ServerRequest.TXN_READ, txn.formatted(prefix));
+        return read(TxnEndpoint.READ.name(), txn.formatted(prefix));
     }
 
     /** Takes all permits of the flooder, as its other reads would. */
@@ -75,7 +77,7 @@ class ExpensiveReadsTest {
                 read("GET /v1/kv/", "k", "recurse"),
                 read("GET /v1/kv/", "k", "keys"),
                 read("GET /v1/catalog/nodes", "", "filter=Node matches \"a{100}\""),
-                read(ServerRequest.HEALTH_SUMMARY, "", "service=web"));
+                read(HealthSummaryEndpoint.SUMMARY.name(), "", "service=web"));
     }
 
     @ParameterizedTest
@@ -83,22 +85,22 @@ class ExpensiveReadsTest {
     void expensiveReadWaitsOnlyForItsOwnClient(ServerRequest request) throws InterruptedException {
         TestServer.Pending throttled;
         try (var _ = occupy()) {
-            throttled = test.ask(request.askedBy(FLOODER));
+            throttled = test.ask(request.withClient(FLOODER));
             assertThat(throttled).isNotDone();
-            assertThat(TestServer.get(test.ask(request.askedBy(SAME_AGENT))).status())
+            assertThat(TestServer.get(test.ask(request.withClient(SAME_AGENT))).status())
                     .isEqualTo(200);
         }
         assertThat(TestServer.get(throttled).status()).isEqualTo(200);
-        assertThat(test.server.readNow(request)).as("read on a selector thread").isNull();
+        assertThat(test.server.tryQuery(request)).as("read on a selector thread").isNull();
     }
 
     @Test
     void recomputingShortResponseIsThrottled() throws InterruptedException {
-        ServerRequest nodes = read("GET /v1/catalog/nodes", "").askedBy(FLOODER);
+        ServerRequest nodes = read("GET /v1/catalog/nodes", "").withClient(FLOODER);
         TestServer.get(test.ask(nodes));
-        assertThat(test.server.readNow(nodes)).isNotNull();
+        assertThat(test.server.tryQuery(nodes)).isNotNull();
         TokenContext.as("root", () -> test.register("{\"Node\": \"new\", \"Address\": \"x\"}"));
-        assertThat(test.server.readNow(nodes)).isNull();
+        assertThat(test.server.tryQuery(nodes)).isNull();
         try (var _ = occupy()) {
             assertThat(test.ask(nodes)).isNotDone();
         }
@@ -110,7 +112,7 @@ class ExpensiveReadsTest {
             // The second prefix has more than a hundred keys, none of which can be visible.
             for (ServerRequest request :
                     new ServerRequest[] {read("GET /v1/kv/", "k/0"), getTree("k/1")}) {
-                assertThat(TestServer.get(test.ask(request.askedBy(FLOODER))).status())
+                assertThat(TestServer.get(test.ask(request.withClient(FLOODER))).status())
                         .isEqualTo(200);
             }
         }
@@ -119,7 +121,7 @@ class ExpensiveReadsTest {
     @Test
     void throttledReadEndsWhenItsClientDisconnects() throws InterruptedException {
         try (var _ = occupy()) {
-            TestServer.Pending throttled = test.ask(getTree("k").askedBy(FLOODER));
+            TestServer.Pending throttled = test.ask(getTree("k").withClient(FLOODER));
             throttled.drop();
             assertThatThrownBy(throttled::join).hasCauseInstanceOf(InterruptedException.class);
         }

@@ -41,21 +41,26 @@ import registry.api.Session;
 import registry.api.Txn;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.RequestId;
 import registry.rpc.RouteFlag;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.server.acl.policy.DefaultPolicy;
+import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.dedup.DedupOp;
 import registry.server.dedup.RejectOp;
 import registry.server.fsm.CommandTypes;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
+import registry.server.preparedquery.QueryEndpoint;
 import registry.server.raft.StateMachine;
 import registry.server.rpc.ServerRoute;
 import registry.server.snapshot.RestoreOp;
 import registry.server.snapshot.SnapshotEndpoint;
 import registry.server.state.Op;
+import registry.server.txn.TxnEndpoint;
 
 /**
  * Property test: every accepted command can be written to a snapshot and read back.
@@ -76,7 +81,7 @@ class ExtremeValuesTest {
     private static final Map<String, Class<?>> BODIES =
             Map.ofEntries(
                     entry("PUT /v1/catalog/register", CatalogRegistration.class),
-                    entry(ServerRequest.CATALOG_REGISTER, CatalogRegistration.class),
+                    entry(CatalogEndpoint.REGISTER_OWN.name(), CatalogRegistration.class),
                     entry("PUT /v1/catalog/deregister", CatalogDeregistration.class),
                     entry("PUT /v1/session/create", Session.class),
                     entry("POST /v1/query", PreparedQuery.class),
@@ -90,7 +95,9 @@ class ExtremeValuesTest {
                     entry("PUT /v1/acl/role/", AclRole.class),
                     entry("POST /v1/internal/acl/authorize", Authorization.class),
                     entry("PUT /v1/operator/autopilot/configuration", AutopilotConfig.class),
-                    entry(ServerRequest.TXN_APPLY, Txn.class),
+                    entry(TxnEndpoint.APPLY.name(), Txn.class),
+                    entry(TxnEndpoint.READ.name(), Txn.class),
+                    entry(QueryEndpoint.EXECUTE_REMOTE.name(), PreparedQuery.ServiceQuery.class),
                     entry("Snapshot.Stage", RestoreOp.Stage.class),
                     entry("Snapshot.Commit", RestoreOp.Commit.class),
                     entry("Snapshot.Drop", RestoreOp.Drop.class));
@@ -231,13 +238,13 @@ class ExtremeValuesTest {
                     round < MIN_ROUNDS || round < MAX_ROUNDS && !neverSucceeded.isEmpty();
                     round++) {
                 List<ServerRoute<?>> writes =
-                        routes.stream().filter(route -> route.write() != null).toList();
+                        routes.stream()
+                                .filter(route -> route.kind() != RpcRoute.Kind.QUERY)
+                                .toList();
                 for (int i = 0; i < 8 * writes.size(); i++) {
                     // Most of the state's variety comes from the routes with large bodies.
                     send(
-                            i % 4 == 0
-                                    ? route(routes, ServerRequest.CATALOG_REGISTER)
-                                    : json.pick(writes),
+                            i % 4 == 0 ? CatalogEndpoint.REGISTER_OWN : json.pick(writes),
                             neverSucceeded);
                 }
                 writeHaproxyReport();
@@ -248,10 +255,6 @@ class ExtremeValuesTest {
             }
             assertThat(neverSucceeded).as("routes without a successful request").isEmpty();
         }
-    }
-
-    private static ServerRoute<?> route(List<ServerRoute<?>> routes, String name) {
-        return routes.stream().filter(route -> route.name().equals(name)).findAny().orElseThrow();
     }
 
     private void sendReads(List<ServerRoute<?>> routes, Set<String> neverSucceeded)
@@ -267,15 +270,17 @@ class ExtremeValuesTest {
     private void send(ServerRoute<?> route, Set<String> neverSucceeded)
             throws InterruptedException {
         json.setExtremeRate(json.pick(EXTREME_RATES));
-        ServerRequest request = ServerRequest.now(route.name(), name(route), parameters(route));
-        request = route.write() == null ? request : request.with(body(route).getBytes(UTF_8));
-        boolean restricted = route.write() == null && json.pick(List.of(true, false, false));
+        ServerRequest request = ServerRequest.of(route, name(route), parameters(route));
+        request = request.withBody(body(route).getBytes(UTF_8));
+        boolean restricted =
+                route.kind() == RpcRoute.Kind.QUERY && json.pick(List.of(true, false, false));
         ApiResponse response;
         try {
             response =
-                    test.server.read(
-                            request.withToken(
-                                    restricted ? lastSecret : test.server.processToken()));
+                    test.server.call(
+                            restricted
+                                    ? request.withToken(lastSecret)
+                                    : request.with(Credential.ServerAuthority.INSTANCE));
         } catch (ApiException e) {
             if (e.kind() == ApiException.Kind.INTERNAL) {
                 throw new AssertionError("internal error in " + route.name(), e);
@@ -287,7 +292,7 @@ class ExtremeValuesTest {
         }
         if ("application/json".equals(response.contentType()) && response.body().length > 0) {
             JsonNode body = Json.tree(response.body());
-            if (route.write() != null && (body.has("ID") || body.has("AccessorID"))) {
+            if (route.kind() != RpcRoute.Kind.QUERY && (body.has("ID") || body.has("AccessorID"))) {
                 lastIds.put(
                         collection(route),
                         body.path(body.has("AccessorID") ? "AccessorID" : "ID").asText());
@@ -301,11 +306,7 @@ class ExtremeValuesTest {
     }
 
     private String name(ServerRoute<?> route) {
-        if (route.name().equals(ServerRequest.TXN_READ)) {
-            return json.object(Txn.class);
-        } else if (route.name().equals(ServerRequest.QUERY_RUN)) {
-            return json.object(PreparedQuery.ServiceQuery.class);
-        } else if (!route.path().endsWith("/") && !route.path().contains("*")) {
+        if (!route.path().endsWith("/") && !route.path().contains("*")) {
             return "";
         }
         String id = lastIds.getOrDefault(collection(route), "b");
@@ -323,7 +324,7 @@ class ExtremeValuesTest {
     private Map<String, List<String>> parameters(ServerRoute<?> route) {
         var parameters = new TreeMap<String, List<String>>();
         var names = new ArrayList<>(route.params());
-        names.addAll(List.of("pretty", "known"));
+        names.add("pretty");
         for (String name : names) {
             if (json.pick(List.of(true, false, false, false))) {
                 String valid =
@@ -341,7 +342,7 @@ class ExtremeValuesTest {
     private String body(ServerRoute<?> route) {
         Class<?> type = BODIES.get(route.name());
         if (type == null) {
-            return route.traits().contains(RouteFlag.VALUE_BODY)
+            return route.flags().contains(RouteFlag.VALUE_BODY)
                     ? json.pick(ExtremeJson.STRINGS)
                     : "";
         }
@@ -358,7 +359,7 @@ class ExtremeValuesTest {
         var write =
                 new KvWrite(
                         KvWrite.Verb.SET, "registry-haproxy/a", report.getBytes(UTF_8), 0, 0, null);
-        test.server.read(TestServer.request(write).withToken(test.server.processToken()));
+        test.server.privilegedClient().call(TestServer.request(write));
     }
 
     /** Applies commands directly, as log replay does, so no validation filters their values. */
@@ -408,7 +409,7 @@ class ExtremeValuesTest {
 
     private void saveArchive() throws InterruptedException {
         ServerRequest save = SnapshotEndpoint.save(false).streamed(false);
-        archive = test.server.read(save.withToken(test.server.processToken())).body();
+        archive = test.server.privilegedClient().call(save).body();
     }
 
     /** Replaces the server's state by its own snapshot twice. The snapshots must be identical. */

@@ -253,7 +253,7 @@ class IndexRulesTest {
         List<ServerRequest> questions = RandomWrites.questions();
         Map<ServerRequest, ApiResponse> known = new LinkedHashMap<>();
         for (ServerRequest question : questions) {
-            known.put(question, test.server.read(question));
+            known.put(question, test.server.call(question));
         }
         try (var other = new TestServer()) {
             for (int round = 0; round < 300; round++) {
@@ -267,9 +267,9 @@ class IndexRulesTest {
                 test.consensus.applier().snapshot().writeTo(out);
                 other.consensus.applier().load(new ByteArrayInputStream(out.toByteArray()));
                 for (ServerRequest question : questions) {
-                    ApiResponse now = test.server.read(question);
+                    ApiResponse now = test.server.call(question);
                     ApiResponse was = known.put(question, now);
-                    ApiResponse anew = other.server.read(question);
+                    ApiResponse anew = other.server.call(question);
                     String what = "seed %d, round %d: %s".formatted(seed, round, question);
                     assertThat(now.body()).as(what).isEqualTo(anew.body());
                     assertThat(now.index()).as(what).isEqualTo(anew.index());

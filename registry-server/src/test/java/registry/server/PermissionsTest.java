@@ -28,8 +28,14 @@ import registry.server.acl.policy.Authorizer;
 import registry.server.acl.policy.CompiledPolicy;
 import registry.server.acl.policy.DefaultPolicy;
 import registry.server.acl.policy.Rule;
+import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
+import registry.server.health.UiEndpoint;
+import registry.server.health.summary.HealthSummaryEndpoint;
+import registry.server.operator.StatusEndpoint;
+import registry.server.preparedquery.QueryEndpoint;
 import registry.server.state.State;
+import registry.server.txn.TxnEndpoint;
 
 /**
  * Asks each call and each read of a server without a token, with all rights but one that it needs,
@@ -72,12 +78,14 @@ class PermissionsTest {
     }
 
     private static Case writes(String method, String name, String body, String... needs) {
-        return writes(ServerRequest.now(method, name, Map.of()).with(body.getBytes(UTF_8)), needs);
+        return writes(
+                ServerRequest.of(TestRoutes.named(method), name).withBody(body.getBytes(UTF_8)),
+                needs);
     }
 
     private static Case writes(ServerRequest request, String... needs) {
         return new Case(
-                request.method(),
+                request.route().name(),
                 List.of(needs),
                 test -> TestServer.write(test.server, request.withToken(TokenContext.secret())),
                 "");
@@ -119,14 +127,20 @@ class PermissionsTest {
             all.add(reads("GET /v1/" + mesh, "web", "", List.of()));
         }
         all.add(reads("GET /v1/health/history", "", "web", both));
-        all.add(reads(ServerRequest.HEALTH_SUMMARY, "", "web is healthy", both, "service=web"));
+        all.add(
+                reads(
+                        HealthSummaryEndpoint.SUMMARY.name(),
+                        "",
+                        "web is healthy",
+                        both,
+                        "service=web"));
         all.add(reads("GET /v1/internal/ui/nodes", "", "node1", List.of(N)));
         all.add(reads("GET /v1/internal/ui/node/", "node1", "web-check", both));
         all.add(reads("GET /v1/internal/ui/services", "", "web", both));
         all.add(reads("GET /v1/internal/ui/indexes", "", "", List.of()));
-        all.add(reads(ServerRequest.INTERNAL_COUNTS, "", "", List.of(OPERATOR)));
-        all.add(reads(ServerRequest.STATUS_LEADER, "", "", List.of()));
-        all.add(reads(ServerRequest.STATUS_PEERS, "", "", List.of()));
+        all.add(reads(UiEndpoint.COUNTS.name(), "", "", List.of(OPERATOR)));
+        all.add(reads(StatusEndpoint.LEADER.name(), "", "", List.of()));
+        all.add(reads(StatusEndpoint.PEERS.name(), "", "", List.of()));
         all.add(reads("GET /v1/kv/", "app/a", "", List.of(rule("key", "app/a", "read"))));
         all.add(reads("GET /v1/kv/", "absent", "", List.of(rule("key", "absent", "read"))));
         List<String> key = List.of(rule("key", "app/a", "read"));
@@ -140,17 +154,22 @@ class PermissionsTest {
         all.add(reads("GET /v1/query", "", "find", queries));
         all.add(reads("GET /v1/query/", query, "", queries));
         all.add(reads("GET /v1/query/*/explain", "find", "", queries));
-        all.add(reads(ServerRequest.QUERY_RUN, "{\"Service\": \"web\"}", "node1", both));
-        all.add(reads(ServerRequest.QUERY_EXECUTE, "find", "node1", both));
+        all.add(
+                reads(
+                        QueryEndpoint.EXECUTE_REMOTE.name(),
+                        "{\"Service\": \"web\"}",
+                        "node1",
+                        both));
+        all.add(reads(QueryEndpoint.EXECUTE.name(), "find", "node1", both));
         String get = "{\"Ops\":[{\"KV\":{\"Verb\":\"%s\",\"Key\":\"%s\",\"Index\":1}}]}";
-        all.add(reads(ServerRequest.TXN_READ, get.formatted("get", "app/a"), "app/a", key));
-        all.add(reads(ServerRequest.TXN_READ, get.formatted("get-tree", "app/"), "app/a", key));
-        all.add(reads(ServerRequest.TXN_READ, get.formatted("check-index", "app/a"), "", key));
+        all.add(reads(TxnEndpoint.READ.name(), get.formatted("get", "app/a"), "app/a", key));
+        all.add(reads(TxnEndpoint.READ.name(), get.formatted("get-tree", "app/"), "app/a", key));
+        all.add(reads(TxnEndpoint.READ.name(), get.formatted("check-index", "app/a"), "", key));
         String service =
                 "{\"Ops\":[{\"Service\":{\"Verb\":\"get\",\"Node\":\"node1\",\"Service\":{\"ID\":\"web\",\"Service\":\"web\"}}}]}";
-        all.add(reads(ServerRequest.TXN_READ, service, "", both));
+        all.add(reads(TxnEndpoint.READ.name(), service, "", both));
 
-        String register = ServerRequest.CATALOG_REGISTER;
+        String register = CatalogEndpoint.REGISTER_OWN.name();
         all.add(
                 writes(
                         "PUT /v1/catalog/register",
@@ -183,16 +202,16 @@ class PermissionsTest {
         all.add(writes("PUT /v1/session/renew/", session, "", SESSION));
         all.add(writes("PUT /v1/session/destroy/", session, "", SESSION));
         for (String verb : List.of("set", "cas", "delete", "delete-cas", "lock", "unlock")) {
-            all.add(writes(ServerRequest.TXN_APPLY, "", get.formatted(verb, "app/a"), KEY));
+            all.add(writes(TxnEndpoint.APPLY.name(), "", get.formatted(verb, "app/a"), KEY));
         }
-        all.add(writes(ServerRequest.TXN_APPLY, "", get.formatted("delete-tree", "app/"), TREE));
+        all.add(writes(TxnEndpoint.APPLY.name(), "", get.formatted("delete-tree", "app/"), TREE));
         for (String verb : List.of("set", "cas", "delete", "delete-cas")) {
-            all.add(writes(ServerRequest.TXN_APPLY, "", service.replace("get", verb), WEB));
+            all.add(writes(TxnEndpoint.APPLY.name(), "", service.replace("get", verb), WEB));
             String node = "{\"Ops\":[{\"Node\":{\"Verb\":\"%s\",\"Node\":{\"Node\":\"node1\"}}}]}";
-            all.add(writes(ServerRequest.TXN_APPLY, "", node.formatted(verb), NODE));
+            all.add(writes(TxnEndpoint.APPLY.name(), "", node.formatted(verb), NODE));
             String check =
                     "{\"Ops\":[{\"Check\":{\"Verb\":\"%s\",\"Check\":{\"Node\":\"node1\",\"CheckID\":\"web-check\",\"ServiceID\":\"web\"}}}]}";
-            all.add(writes(ServerRequest.TXN_APPLY, "", check.formatted(verb), WEB));
+            all.add(writes(TxnEndpoint.APPLY.name(), "", check.formatted(verb), WEB));
         }
         String named = "{\"Name\":\"%s\",\"Service\":{\"Service\":\"web\"}}";
         String second = rule("query", "second", "write");
@@ -216,7 +235,7 @@ class PermissionsTest {
                 List.of(
                         "DELETE /v1/operator/raft/peer",
                         "POST /v1/operator/raft/transfer-leader")) {
-            all.add(writes(ServerRequest.now(what, "", x).with(new byte[0]), OPERATE));
+            all.add(writes(ServerRequest.of(TestRoutes.named(what), "", x), OPERATE));
         }
         all.add(writes("PUT /v1/operator/autopilot/configuration", "", "{}", OPERATE));
         all.add(reads("Snapshot.Save", "", "", List.of(ACL)));
@@ -310,8 +329,8 @@ class PermissionsTest {
         test.put("app/a", "1");
         session = test.begin(session());
         String find = "{\"Name\":\"find\",\"Service\":{\"Service\":\"web\"}}";
-        ServerRequest create = ServerRequest.now("POST /v1/query", "", Map.of());
-        String made = TestServer.write(test.server, create.with(find.getBytes(UTF_8)));
+        ServerRequest create = ServerRequest.of(QueryEndpoint.CREATE);
+        String made = TestServer.write(test.server, create.withBody(find.getBytes(UTF_8)));
         query = Json.tree(made.getBytes(UTF_8)).path("ID").asText();
         return true;
     }
@@ -404,7 +423,7 @@ class PermissionsTest {
                             op.formatted("get-or-empty", "shared/secret"),
                             op.formatted("get-tree", "shared/s"),
                             op.formatted("get-tree", "shared/"))) {
-                Case asked = writes(ServerRequest.TXN_APPLY, "", txn.formatted(read));
+                Case asked = writes(TxnEndpoint.APPLY.name(), "", txn.formatted(read));
                 TokenContext.as(ALL, () -> test.kv(KvWrite.Verb.DELETE, "shared/secret", "", 0, 0));
                 String withoutSecret = TokenContext.as(own, () -> asked.ask().apply(test));
                 TokenContext.as(ALL, () -> test.put("shared/secret", "x".repeat(524_200)));
@@ -453,7 +472,7 @@ class PermissionsTest {
             String remove = "{\"Node\":\"hidden\",\"ServiceID\":\"i1\"}";
             for (Case asked :
                     List.of(
-                            writes(ServerRequest.CATALOG_REGISTER, "", take),
+                            writes(CatalogEndpoint.REGISTER_OWN.name(), "", take),
                             writes("PUT /v1/catalog/deregister", "", remove),
                             writes("PUT /v1/session/create", "", "{\"Node\":\"hidden\"}"))) {
                 assertThatThrownBy(() ->
@@ -477,7 +496,7 @@ class PermissionsTest {
             assertThat(isGranted(test, keys, read)).isFalse();
             assertThat(isGranted(test, keys, read.replace("read", "list"))).isTrue();
             String get = "{\"Ops\":[{\"KV\":{\"Verb\":\"get-tree\",\"Key\":\"app/\"}}]}";
-            Case tree = reads(ServerRequest.TXN_READ, get, "app/a", List.of());
+            Case tree = reads(TxnEndpoint.READ.name(), get, "app/a", List.of());
             assertThat(isGranted(test, tree, read)).isFalse();
             assertThat(isGranted(test, tree, read.replace("read", "list"))).isTrue();
         }

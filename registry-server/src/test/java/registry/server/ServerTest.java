@@ -11,6 +11,8 @@ import registry.api.ApiException;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
 import registry.rpc.ServerRequest;
+import registry.server.catalog.CatalogEndpoint;
+import registry.server.kv.KvEndpoint;
 
 class ServerTest {
     @AutoClose private final TestServer test = new TestServer();
@@ -49,7 +51,7 @@ class ServerTest {
         ApiResponse stale =
                 TestServer.get(
                         test.ask(
-                                ServerRequest.now("GET /v1/kv/", "a", request.params())
+                                ServerRequest.of(KvEndpoint.GET, "a", request.params())
                                         .with(Consistency.STALE)));
         assertThat(stale.found()).isTrue();
         assertThat(stale.known().leader()).isFalse();
@@ -58,9 +60,7 @@ class ServerTest {
     @Test
     void nothingIsAnsweredWhileTheStateIsUnknown() {
         test.consensus.depose();
-        var stale =
-                ServerRequest.now("GET /v1/catalog/nodes", "", java.util.Map.of())
-                        .with(Consistency.STALE);
+        var stale = ServerRequest.of(CatalogEndpoint.NODES).with(Consistency.STALE);
         assertThatThrownBy(() -> TestServer.get(test.ask(stale)))
                 .hasRootCauseMessage("No cluster leader");
         // A newcomer that has only heard of its leader yet.
@@ -85,9 +85,7 @@ class ServerTest {
     @Test
     void consistentQuestionsAskTheQuorumFirst() {
         test.put("a", "1");
-        var consistent =
-                ServerRequest.now("GET /v1/kv/", "a", java.util.Map.of())
-                        .with(Consistency.CONSISTENT);
+        var consistent = ServerRequest.of(KvEndpoint.GET, "a").with(Consistency.CONSISTENT);
         assertThat(TestServer.get(test.ask(consistent)).index()).isEqualTo(1);
         test.consensus.depose();
         assertThatThrownBy(() -> TestServer.get(test.ask(consistent)))

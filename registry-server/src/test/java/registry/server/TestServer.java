@@ -25,9 +25,12 @@ import registry.api.Session;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
 import registry.rpc.BodyLimits;
+import registry.rpc.RouteFlag;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.acl.policy.TokenResolver;
+import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
 import registry.server.membership.MembershipView;
@@ -203,7 +206,7 @@ public final class TestServer implements AutoCloseable {
 
     /** Registers a node as its own agent does. */
     public boolean registerAsAgent(String json) {
-        return write(ServerRequest.CATALOG_REGISTER, json);
+        return write(CatalogEndpoint.REGISTER_OWN.name(), json);
     }
 
     public boolean deregister(String json) {
@@ -212,7 +215,9 @@ public final class TestServer implements AutoCloseable {
 
     private boolean write(String method, String json) {
         return Boolean.parseBoolean(
-                write(server, ServerRequest.write(method, json.getBytes(UTF_8))));
+                write(
+                        server,
+                        ServerRequest.of(TestRoutes.named(method)).withBody(json.getBytes(UTF_8))));
     }
 
     public boolean put(String key, String value) {
@@ -243,8 +248,8 @@ public final class TestServer implements AutoCloseable {
             params.put("flags", List.of(Long.toUnsignedString(write.flags())));
         }
         String method = write.verb().name().startsWith("DELETE") ? "DELETE" : "PUT";
-        return ServerRequest.now(method + " /v1/kv/", write.key(), params)
-                .with(write.value() == null ? new byte[0] : write.value());
+        return ServerRequest.of(TestRoutes.named(method + " /v1/kv/"), write.key(), params)
+                .withBody(write.value() == null ? new byte[0] : write.value());
     }
 
     /** Begins a session, and returns its id. */
@@ -257,14 +262,13 @@ public final class TestServer implements AutoCloseable {
      */
     public String session(String verb, String id) {
         return write(
-                server,
-                ServerRequest.now("PUT /v1/session/" + verb + "/", id, Map.of()).with(new byte[0]));
+                server, ServerRequest.of(TestRoutes.named("PUT /v1/session/" + verb + "/"), id));
     }
 
     /** The answer to a write, as text. */
     public static String write(ServerClient servers, ServerRequest request) {
         try {
-            return new String(servers.read(request).body(), UTF_8);
+            return new String(servers.call(request).body(), UTF_8);
         } catch (InterruptedException e) {
             throw new IllegalStateException(e);
         }
@@ -277,15 +281,17 @@ public final class TestServer implements AutoCloseable {
      * @param body is sent as JSON
      */
     public JsonNode write(String route, String name, Object body) {
-        ServerRequest request = ServerRequest.now(route, name, Map.of()).with(Json.write(body));
+        ServerRequest request =
+                ServerRequest.of(TestRoutes.named(route), name).withBody(Json.write(body));
         return Json.tree(write(server, request).getBytes(UTF_8));
     }
 
     public Pending ask(ServerRequest request) {
-        return new Pending(() -> server.read(request));
+        return new Pending(() -> server.call(request));
     }
 
     /**
+     * @param name the name in the path, or the body of a query that takes one
      * @param params as {@code "tag=a"}, or a flag's name; {@code "token=secret"} is the caller's
      */
     public static ServerRequest question(
@@ -297,7 +303,12 @@ public final class TestServer implements AutoCloseable {
                     .add(pair.length == 1 ? "" : pair[1]);
         }
         List<String> token = parsed.remove("token");
-        ServerRequest request = ServerRequest.now(method, name, parsed).waiting(minIndex, maxWait);
+        RpcRoute route = TestRoutes.named(method);
+        ServerRequest request =
+                route.has(RouteFlag.QUERY_BODY)
+                        ? ServerRequest.of(route, "", parsed).withBody(name.getBytes(UTF_8))
+                        : ServerRequest.of(route, name, parsed);
+        request = request.waiting(minIndex, maxWait);
         return token == null ? request : request.withToken(token.getFirst());
     }
 

@@ -115,7 +115,7 @@ class WakeUpTest {
         public ApiResponse call() throws InterruptedException {
             ApiResponse reply;
             do {
-                reply = test.server.read(request.waiting(at, request.maxWait()));
+                reply = test.server.call(request.waiting(at, request.maxWait()));
                 at = reply.index();
             } while (at < until);
             return reply;
@@ -198,7 +198,7 @@ class WakeUpTest {
                 Thread.onSpinWait();
             }
             ApiResponse reply =
-                    test.server.read(
+                    test.server.call(
                             TestServer.question(
                                     "GET /v1/kv/", "race", index, Duration.ofMinutes(1)));
             assertThat(reply.index()).as("round %d", round).isEqualTo(index + 1);

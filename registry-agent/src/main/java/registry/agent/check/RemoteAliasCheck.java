@@ -3,12 +3,14 @@ package registry.agent.check;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
+import registry.server.catalog.CatalogEndpoint;
+import registry.server.health.HealthEndpoint;
 
 /**
  * An alias of another node or of a service there. A run ends when the checks of that node have
@@ -22,7 +24,7 @@ final class RemoteAliasCheck implements Check {
     @Override
     public CheckResult run(Context with) throws InterruptedException {
         try {
-            ApiResponse reply = ask(with, "GET /v1/health/node/", index);
+            ApiResponse reply = ask(with, HealthEndpoint.NODE, index);
             index = reply.index() < index ? 0 : reply.index();
             return judge(with, reply);
         } catch (ApiException e) {
@@ -43,7 +45,7 @@ final class RemoteAliasCheck implements Check {
 
     private static boolean isRegistered(Context with, String service) throws InterruptedException {
         JsonNode services =
-                Json.tree(ask(with, "GET /v1/catalog/node-services/", 0).body()).path("Services");
+                Json.tree(ask(with, CatalogEndpoint.NODE_SERVICES, 0).body()).path("Services");
         for (JsonNode candidate : services) {
             if (candidate.path("ID").asText().equalsIgnoreCase(service)) {
                 return true;
@@ -52,11 +54,11 @@ final class RemoteAliasCheck implements Check {
         return false;
     }
 
-    private static ApiResponse ask(Context with, String method, long minIndex)
+    private static ApiResponse ask(Context with, RpcRoute route, long minIndex)
             throws InterruptedException {
         return with.servers()
-                .read(
-                        ServerRequest.now(method, with.definition().aliasNode(), Map.of())
+                .call(
+                        ServerRequest.of(route, with.definition().aliasNode())
                                 .waiting(minIndex, HOLD));
     }
 }

@@ -20,7 +20,6 @@ import registry.agent.config.AgentConfig;
 import registry.agent.config.ServiceDefinition;
 import registry.agent.config.ServiceDefinitionParser;
 import registry.agent.local.LocalStore;
-import registry.agent.token.AgentTokenClient;
 import registry.api.ApiException;
 import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.Json;
@@ -179,7 +178,7 @@ public final class ConsulMigration {
                     e);
         }
         try (InputStream in = Files.newInputStream(archive)) {
-            new RestoreUploader(new AgentTokenClient(server, server::processToken)).run(in);
+            new RestoreUploader(server.privilegedClient()).run(in);
         } finally {
             Files.deleteIfExists(archive);
         }

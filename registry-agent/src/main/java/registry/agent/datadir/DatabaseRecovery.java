@@ -6,7 +6,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.UUID;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -27,6 +26,7 @@ import registry.rpc.ServerRequest;
 import registry.rpc.encryption.Keyring;
 import registry.rpc.transport.Transport;
 import registry.rpc.transport.TransportTls;
+import registry.server.catalog.CatalogEndpoint;
 import registry.server.raft.RaftStorage;
 import registry.server.raft.SnapshotFile;
 import registry.server.storage.DamagedDatabaseException;
@@ -168,11 +168,11 @@ public final class DatabaseRecovery {
     /** Returns when a quorum of servers has answered a linearizable read. */
     private void awaitLeader(ServerClient servers) throws InterruptedException {
         var request =
-                ServerRequest.now("GET /v1/catalog/node/", config.node().name(), Map.of())
+                ServerRequest.of(CatalogEndpoint.NODE, config.node().name())
                         .with(Consistency.CONSISTENT);
         while (true) {
             try {
-                servers.read(request);
+                servers.call(request);
                 return;
             } catch (ApiException e) {
                 if (warnings.allows(e.text())) {

@@ -27,9 +27,13 @@ import registry.common.net.IpAddresses;
 import registry.common.util.BoundedCache;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
-import registry.server.rpc.ServerRoute;
+import registry.server.catalog.CatalogEndpoint;
+import registry.server.health.HealthEndpoint;
+import registry.server.health.UiEndpoint;
+import registry.server.preparedquery.QueryEndpoint;
 
 /**
  * What DNS reads of the catalogue. What was parsed is kept with its index: while that stands, the
@@ -39,7 +43,7 @@ final class DnsCatalogCache {
     /** An entry counts as much as the response that it was parsed from. */
     private static final long MAX_CACHED_BYTES = Runtime.getRuntime().maxMemory() / 16;
 
-    private record Key(String method, String name, String zone) {}
+    private record Key(RpcRoute route, String name, String zone) {}
 
     private record Cached(long index, Object value) {}
 
@@ -136,9 +140,9 @@ final class DnsCatalogCache {
 
     /** The instances that are not critical. */
     List<DnsInstance> instances(String service, String zone) {
-        ApiResponse reply = ask("GET /v1/health/service/", service);
+        ApiResponse reply = ask(HealthEndpoint.SERVICE, service);
         return parsed(
-                new Key("GET /v1/health/service/", service, zone),
+                new Key(HealthEndpoint.SERVICE, service, zone),
                 reply,
                 () -> {
                     var entries =
@@ -168,13 +172,13 @@ final class DnsCatalogCache {
     QueryResult run(String query, String node, DnsPeer dnsClient, String zone) {
         Map<String, List<String>> params =
                 Map.of(
-                        ServerRoute.AGENT,
+                        RpcRoute.AGENT_PARAM,
                         List.of(node),
-                        ServerRoute.ADDRESS,
+                        RpcRoute.CLIENT_IP_PARAM,
                         List.of(IpAddresses.shortest(dnsClient.address())));
         ApiResponse reply;
         try {
-            reply = ask(ServerRequest.QUERY_EXECUTE, query, params);
+            reply = ask(QueryEndpoint.EXECUTE, query, params);
         } catch (ApiException e) {
             if (e.kind() == ApiException.Kind.NOT_FOUND) {
                 return new QueryResult(List.of(), 0);
@@ -190,9 +194,9 @@ final class DnsCatalogCache {
     }
 
     @Nullable Node node(String name) {
-        ApiResponse reply = ask("GET /v1/catalog/node/", name);
+        ApiResponse reply = ask(CatalogEndpoint.NODE, name);
         return parsed(
-                new Key("GET /v1/catalog/node/", name, ""),
+                new Key(CatalogEndpoint.NODE, name, ""),
                 reply,
                 () -> {
                     JsonNode node = reply.found() ? Json.tree(reply.body()).get("Node") : null;
@@ -209,7 +213,7 @@ final class DnsCatalogCache {
 
     /** Whether a prepared query's name ends with these labels and has more before them. */
     boolean hasQueryBelow(String labels) {
-        ApiResponse reply = ask("GET /v1/query", "");
+        ApiResponse reply = ask(QueryEndpoint.LIST, "");
         var names = new ArrayList<String>();
         Json.tree(reply.body()).forEach(query -> names.add(query.path("Name").asText()));
         return isSuffix(labels, names);
@@ -229,9 +233,9 @@ final class DnsCatalogCache {
     }
 
     private Nodes nodes() {
-        ApiResponse reply = ask("GET /v1/catalog/nodes", "");
+        ApiResponse reply = ask(CatalogEndpoint.NODES, "");
         return parsed(
-                new Key("GET /v1/catalog/nodes", "", ""),
+                new Key(CatalogEndpoint.NODES, "", ""),
                 reply,
                 () -> {
                     var names = new ArrayList<String>();
@@ -253,7 +257,7 @@ final class DnsCatalogCache {
         synchronized (this) {
             if (addressesRead - asked < 0) {
                 long began = System.nanoTime();
-                ApiResponse nodes = ask("GET /v1/internal/ui/nodes", "");
+                ApiResponse nodes = ask(UiEndpoint.NODES, "");
                 var names = new HashMap<String, String>();
                 for (JsonNode node : Json.tree(nodes.body())) {
                     for (JsonNode service : node.path("Services")) {
@@ -293,16 +297,16 @@ final class DnsCatalogCache {
         return value;
     }
 
-    private ApiResponse ask(String method, String name) {
-        return ask(method, name, Map.of());
+    private ApiResponse ask(RpcRoute route, String name) {
+        return ask(route, name, Map.of());
     }
 
-    private ApiResponse ask(String method, String name, Map<String, List<String>> params) {
+    private ApiResponse ask(RpcRoute route, String name, Map<String, List<String>> params) {
         if (!config.allowStale()) {
-            return ask(method, name, params, Consistency.DEFAULT);
+            return ask(route, name, params, Consistency.DEFAULT);
         }
-        ApiResponse reply = ask(method, name, params, Consistency.STALE);
-        return isTooOld(reply) ? ask(method, name, params, Consistency.DEFAULT) : reply;
+        ApiResponse reply = ask(route, name, params, Consistency.STALE);
+        return isTooOld(reply) ? ask(route, name, params, Consistency.DEFAULT) : reply;
     }
 
     private boolean isTooOld(ApiResponse reply) {
@@ -310,10 +314,13 @@ final class DnsCatalogCache {
     }
 
     private ApiResponse ask(
-            String method, String name, Map<String, List<String>> params, Consistency consistency) {
-        var request = ServerRequest.now(method, name, params).with(consistency);
+            RpcRoute route,
+            String name,
+            Map<String, List<String>> params,
+            Consistency consistency) {
+        var request = ServerRequest.of(route, name, params).with(consistency);
         boolean mayBeCached = isFar && consistency == Consistency.STALE;
-        ApiResponse now = mayBeCached ? lastAnswers.find(request) : serverClient.readNow(request);
+        ApiResponse now = mayBeCached ? lastAnswers.find(request) : serverClient.tryQuery(request);
         if (now != null && !(mayBeCached && isTooOld(now))) {
             return now;
         }
@@ -321,7 +328,7 @@ final class DnsCatalogCache {
             throw WouldBlockException.INSTANCE;
         }
         try {
-            ApiResponse reply = serverClient.read(request, isFar ? FAR_LIMIT : LIMIT);
+            ApiResponse reply = serverClient.call(request, isFar ? FAR_LIMIT : LIMIT);
             // Questions for names that do not exist must not take the place of others.
             if (mayBeCached && reply.body().length > "[]\n".length()) {
                 lastAnswers.keep(null, serverClient, request, reply);

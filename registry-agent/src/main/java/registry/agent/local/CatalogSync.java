@@ -24,9 +24,12 @@ import registry.api.NodeService;
 import registry.api.json.Json;
 import registry.common.limit.LogRateLimiter;
 import registry.rpc.ApiResponse;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
+import registry.server.catalog.CatalogEndpoint;
+import registry.server.health.HealthEndpoint;
 
 /**
  * Keeps this node's entries in the catalogue equal to the local state. What {@link LocalTables}
@@ -248,8 +251,8 @@ final class CatalogSync implements AutoCloseable {
         watches.forEach(Thread::interrupt);
         watches.clear();
         Map<String, SyncEntry> before = Map.copyOf(acknowledged);
-        ApiResponse services = read("GET /v1/catalog/node-services/", 0);
-        ApiResponse checks = read("GET /v1/health/node/", 0);
+        ApiResponse services = read(CatalogEndpoint.NODE_SERVICES, 0);
+        ApiResponse checks = read(HealthEndpoint.NODE, 0);
         var view = Json.read(services.body(), NodeView.class);
         acknowledgedNode = view.node() == null ? null : view.node().withIndexes(0, 0);
         HealthCheck[] catalogChecks = Json.read(checks.body(), HealthCheck[].class);
@@ -276,14 +279,14 @@ final class CatalogSync implements AutoCloseable {
             return groups;
         }
         nextComparison = System.nanoTime() + INTERVAL.toNanos() + random.nextLong(SPREAD.toNanos());
-        watch("GET /v1/catalog/node-services/", services.index());
-        watch("GET /v1/health/node/", checks.index());
+        watch(CatalogEndpoint.NODE_SERVICES, services.index());
+        watch(HealthEndpoint.NODE, checks.index());
         return groups;
     }
 
-    private ApiResponse read(String method, long index) throws InterruptedException {
-        return serverClient.read(
-                ServerRequest.now(method, localTables.node().node(), Map.of())
+    private ApiResponse read(RpcRoute route, long index) throws InterruptedException {
+        return serverClient.call(
+                ServerRequest.of(route, localTables.node().node())
                         .waiting(index, INTERVAL.plus(SPREAD)));
     }
 
@@ -308,11 +311,11 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /** Asks for a comparison soon after the catalogue's entries of this node have changed. */
-    private void watch(String method, long index) {
+    private void watch(RpcRoute route, long index) {
         Runnable watch =
                 () -> {
                     try {
-                        awaitChange(method, index);
+                        awaitChange(route, index);
                         compareSoon();
                     } catch (InterruptedException e) {
                         // The next comparison watches again.
@@ -322,9 +325,9 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /** Returns when the catalogue has been quiet again for a moment after a change. */
-    private void awaitChange(String method, long index) throws InterruptedException {
+    private void awaitChange(RpcRoute route, long index) throws InterruptedException {
         try {
-            read(method, index);
+            read(route, index);
         } catch (ApiException e) {
             Thread.sleep(random.nextLong(AFTER_TROUBLE.toMillis()));
             return;
@@ -439,7 +442,7 @@ final class CatalogSync implements AutoCloseable {
     private void deregister(String service, String check) {
         Node node = localTables.node();
         serverClient.write(
-                "PUT /v1/catalog/deregister",
+                CatalogEndpoint.DEREGISTER,
                 new CatalogDeregistration(node.datacenter(), node.node(), service, check));
         log.info("deregistered: service=\"{}\" check=\"{}\"", service, check);
     }
@@ -501,7 +504,7 @@ final class CatalogSync implements AutoCloseable {
                 checks.stream().map(check -> check.with(c -> c.serviceTags = List.of())).toList();
         var registration = CatalogRegistration.on(node, service, withoutTags, !withNode);
         TokenContext.as(
-                secret, () -> serverClient.write(ServerRequest.CATALOG_REGISTER, registration));
+                secret, () -> serverClient.write(CatalogEndpoint.REGISTER_OWN, registration));
         if (withNode) {
             acknowledgedNode = node;
         }

@@ -32,12 +32,12 @@ public final class MeteredServerClient implements ServerClient.Forwarding {
     }
 
     @Override
-    public ApiResponse read(ServerRequest request) throws InterruptedException {
+    public ApiResponse call(ServerRequest request) throws InterruptedException {
         if (!request.isWrite()) {
             queries.count();
             return counted(request);
         }
-        String name = nameOf(request.method());
+        String name = request.route().timerName();
         long begin = System.nanoTime();
         try {
             return counted(request);
@@ -49,35 +49,21 @@ public final class MeteredServerClient implements ServerClient.Forwarding {
     }
 
     @Override
-    public @Nullable ApiResponse readNow(ServerRequest request) {
-        ApiResponse reply = serverClient.readNow(request);
+    public @Nullable ApiResponse tryQuery(ServerRequest request) {
+        ApiResponse reply = serverClient.tryQuery(request);
         if (reply != null) {
             queries.count();
         }
         return reply;
     }
 
-    /** As Consul calls a write; empty for one that it does not measure. */
-    private static String nameOf(String method) {
-        return switch (method) {
-            case "PUT /v1/catalog/register", ServerRequest.CATALOG_REGISTER -> "catalog.register";
-            case "PUT /v1/catalog/deregister" -> "catalog.deregister";
-            case "PUT /v1/kv/", "DELETE /v1/kv/" -> "kvs.apply";
-            case "PUT /v1/session/create", "PUT /v1/session/destroy/" -> "session.apply";
-            case "PUT /v1/session/renew/" -> "session.renew";
-            case ServerRequest.TXN_APPLY -> "txn.apply";
-            case "POST /v1/query", "PUT /v1/query/", "DELETE /v1/query/" -> "prepared-query.apply";
-            default -> "";
-        };
-    }
-
     private ApiResponse counted(ServerRequest request) throws InterruptedException {
         if (calls == null) {
-            return serverClient.read(request);
+            return serverClient.call(request);
         }
         calls.count();
         try {
-            return serverClient.read(request);
+            return serverClient.call(request);
         } catch (ApiException e) {
             // What the client has caused is an answer too.
             if (e.kind().httpStatus() >= 500) {

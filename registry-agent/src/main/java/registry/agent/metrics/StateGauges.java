@@ -2,36 +2,37 @@ package registry.agent.metrics;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
-import java.util.Map;
 import registry.api.ApiException;
 import registry.api.HealthSummary;
 import registry.api.json.Json;
 import registry.rpc.Consistency;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.health.UiEndpoint;
+import registry.server.health.summary.HealthSummaryEndpoint;
+import registry.server.operator.OperatorEndpoint;
 
 /** How many rows this server's state has, and on the leader how the servers are. */
 public record StateGauges(ServerClient server, String datacenter) implements Metrics.Gauges {
     private static final ServerRequest COUNTS =
-            ServerRequest.now(ServerRequest.INTERNAL_COUNTS, "", Map.of()).with(Consistency.STALE);
+            ServerRequest.of(UiEndpoint.COUNTS).with(Consistency.STALE);
 
     private static final ServerRequest SERVERS =
-            ServerRequest.write("GET /v1/operator/autopilot/health", new byte[0]);
+            ServerRequest.of(OperatorEndpoint.AUTOPILOT_HEALTH);
 
-    private static final ServerRequest SUMMARY =
-            ServerRequest.now(ServerRequest.HEALTH_SUMMARY, "", Map.of());
+    private static final ServerRequest SUMMARY = ServerRequest.of(HealthSummaryEndpoint.SUMMARY);
 
     /** Empty until the server has a state. */
     @Override
     public void read(Sink sink) {
         try {
-            JsonNode counts = Json.tree(server.read(COUNTS).body());
+            JsonNode counts = Json.tree(server.call(COUNTS).body());
             var labels = new String[] {"datacenter", datacenter};
             sink.put("state.kv_entries", counts.path("KvEntries").asDouble(), labels);
             sink.put("state.nodes", counts.path("Nodes").asDouble(), labels);
             sink.put("state.service_instances", counts.path("ServiceInstances").asDouble(), labels);
             sink.put("state.services", counts.path("Services").asDouble(), labels);
-            JsonNode health = Json.tree(server.read(SERVERS).body());
+            JsonNode health = Json.tree(server.call(SERVERS).body());
             sink.put("autopilot.healthy", health.path("Healthy").asBoolean() ? 1 : 0);
             sink.put("autopilot.failure_tolerance", health.path("FailureTolerance").asInt());
             readHealth(sink);
@@ -44,7 +45,7 @@ public record StateGauges(ServerClient server, String datacenter) implements Met
 
     /** How many services are in which state, and whether all is well. */
     private void readHealth(Sink sink) throws InterruptedException {
-        HealthSummary judgement = Json.read(server.read(SUMMARY).body(), HealthSummary.class);
+        HealthSummary judgement = Json.read(server.call(SUMMARY).body(), HealthSummary.class);
         sink.put("health.healthy", judgement.state() == HealthSummary.State.HEALTHY ? 1 : 0);
         for (var state : List.of("down", "flapping", "degraded", "maintenance")) {
             sink.put(

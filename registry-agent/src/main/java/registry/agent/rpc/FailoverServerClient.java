@@ -12,6 +12,8 @@ import registry.api.ApiException;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.catalog.CatalogEndpoint;
+import registry.server.health.HealthEndpoint;
 
 /**
  * What {@code ?dc=any} asks for the instances of a service: the own datacenter, or else the nearest
@@ -30,18 +32,17 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
     }
 
     @Override
-    public ApiResponse read(ServerRequest request) throws InterruptedException {
+    public ApiResponse call(ServerRequest request) throws InterruptedException {
         // One that is really called so comes first.
         if (!request.datacenter().equals(NAME) || datacenters().contains(NAME)) {
-            return serverClient.read(request);
+            return serverClient.call(request);
         }
         if (request.isWrite()) {
             throw ApiException.badRequest("dc=any is for reads only");
         }
         ServerRequest wanted = request.in("");
-        if (!wanted.method().equals("GET /v1/health/service/")
-                && !wanted.method().equals("GET /v1/catalog/service/")) {
-            return serverClient.read(wanted);
+        if (wanted.route() != HealthEndpoint.SERVICE && wanted.route() != CatalogEndpoint.SERVICE) {
+            return serverClient.call(wanted);
         }
         ServerRequest probe = probe(wanted);
         Found found = find(probe, wanted.maxWait());
@@ -50,12 +51,12 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
             ServerRequest next =
                     wanted.streamed(false).waiting(wanted.minIndex() >> BITS, wanted.maxWait());
             ServerClient there = found.place().servers();
-            reads.add(() -> there.read(next));
+            reads.add(() -> there.call(next));
             awaitAny(reads);
             found = find(probe, wanted.maxWait());
         }
         Place place = found.place();
-        ApiResponse reply = place.servers().read(wanted.waiting(0, Duration.ZERO));
+        ApiResponse reply = place.servers().call(wanted.waiting(0, Duration.ZERO));
         // An empty answer says that there is no instance anywhere, so all must have been asked.
         if (found.lost() != null && isEmpty(reply)) {
             throw found.lost();
@@ -89,11 +90,11 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
     private static ServerRequest probe(ServerRequest wanted) {
         var params = new TreeMap<>(wanted.params());
         params.put("passing", List.of(""));
-        if (!wanted.method().equals("GET /v1/health/service/")) {
+        if (wanted.route() != HealthEndpoint.SERVICE) {
             // The same fields have other names there.
             params.remove("filter");
         }
-        return wanted.asking("GET /v1/health/service/", wanted.name(), params);
+        return wanted.derive(HealthEndpoint.SERVICE, wanted.name(), params);
     }
 
     /**
@@ -112,11 +113,11 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
         ApiException lost = null;
         for (Place place : places) {
             try {
-                ApiResponse reply = place.servers().read(probe);
+                ApiResponse reply = place.servers().call(probe);
                 if (!isEmpty(reply)) {
                     return new Found(place, elsewhere, null);
                 }
-                elsewhere.add(() -> place.servers().read(probe.waiting(reply.index(), maxWait)));
+                elsewhere.add(() -> place.servers().call(probe.waiting(reply.index(), maxWait)));
             } catch (ApiException e) {
                 if (place.code() == 0) {
                     throw e;
@@ -130,7 +131,7 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
     /** Why there may be other places. The servers know none called any, unless it is missing. */
     private @Nullable ApiException missing(ServerRequest probe) throws InterruptedException {
         try {
-            serverClient.in(NAME).read(probe);
+            serverClient.in(NAME).call(probe);
             return null;
         } catch (ApiException e) {
             return e.kind() == ApiException.Kind.UNREACHABLE ? e : null;

@@ -3,28 +3,26 @@ package registry.agent.rpc;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
-import java.util.regex.Pattern;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.preparedquery.QueryEndpoint;
 
 /**
  * Shows nodes and services of other datacenters with the addresses that are tagged {@code wan}, as
  * {@code translate_wan_addrs} wants it.
  */
 public record WanAddressTranslator(ServerClient serverClient) implements ServerClient.Forwarding {
-    private static final Pattern WITH_ADDRESSES =
-            Pattern.compile("GET /v1/(catalog|health|internal)/");
 
     @Override
-    public ApiResponse read(ServerRequest request) throws InterruptedException {
+    public ApiResponse call(ServerRequest request) throws InterruptedException {
         boolean isFar = !request.datacenter().isEmpty();
-        return (isFar && WITH_ADDRESSES.matcher(request.method()).lookingAt()
-                        || request.method().equals(ServerRequest.QUERY_EXECUTE))
-                ? translated(
-                        serverClient.read(request.streamed(false)), isFar, request.has("pretty"))
-                : serverClient.read(request);
+        return (isFar && request.route().has(RouteFlag.ADDRESSES)
+                        || request.route() == QueryEndpoint.EXECUTE)
+                ? translated(serverClient.call(request.streamed(false)), isFar, request.pretty())
+                : serverClient.call(request);
     }
 
     private static ApiResponse translated(ApiResponse reply, boolean isFar, boolean pretty) {

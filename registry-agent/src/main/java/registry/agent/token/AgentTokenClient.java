@@ -15,13 +15,13 @@ import registry.rpc.ServerRequest;
 public record AgentTokenClient(ServerClient serverClient, Supplier<String> secret)
         implements ServerClient.Forwarding {
     @Override
-    public ApiResponse read(ServerRequest request) throws InterruptedException {
-        return serverClient.read(withToken(request));
+    public ApiResponse call(ServerRequest request) throws InterruptedException {
+        return serverClient.call(withToken(request));
     }
 
     @Override
-    public @Nullable ApiResponse readNow(ServerRequest request) {
-        return serverClient.readNow(withToken(request));
+    public @Nullable ApiResponse tryQuery(ServerRequest request) {
+        return serverClient.tryQuery(withToken(request));
     }
 
     private ServerRequest withToken(ServerRequest request) {

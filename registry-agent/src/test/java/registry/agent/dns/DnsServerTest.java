@@ -187,16 +187,16 @@ class DnsServerTest {
         private final AtomicInteger most = new AtomicInteger();
 
         @Override
-        public ApiResponse readNow(ServerRequest request) {
-            return read(request);
+        public ApiResponse tryQuery(ServerRequest request) {
+            return call(request);
         }
 
         @Override
-        public ApiResponse read(ServerRequest request) {
+        public ApiResponse call(ServerRequest request) {
             most.accumulateAndGet(readers.incrementAndGet(), Math::max);
             LockSupport.parkNanos(5_000_000);
             readers.decrementAndGet();
-            return catalog.read(request);
+            return catalog.call(request);
         }
     }
 
@@ -269,7 +269,7 @@ class DnsServerTest {
         var silent =
                 new ServerClient() {
                     @Override
-                    public ApiResponse read(ServerRequest request) throws InterruptedException {
+                    public ApiResponse call(ServerRequest request) throws InterruptedException {
                         waiting.incrementAndGet();
                         new CountDownLatch(1).await();
                         throw new IllegalStateException();

@@ -17,6 +17,7 @@ import registry.api.json.Json;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.preparedquery.QueryEndpoint;
 
 /** A catalogue in memory, read as servers are. */
 final class StubCatalog implements ServerClient {
@@ -115,24 +116,23 @@ final class StubCatalog implements ServerClient {
     }
 
     @Override
-    public ApiResponse read(ServerRequest request) {
+    public ApiResponse call(ServerRequest request) {
         lastParams = request.params();
         if (!up) {
             throw ApiException.noLeader();
         }
-        if (request.method().equals(ServerRequest.QUERY_EXECUTE)
-                && !queries.containsKey(request.name())) {
+        if (request.route() == QueryEndpoint.EXECUTE && !queries.containsKey(request.name())) {
             throw ApiException.notFound("Query not found");
         }
         return ApiResponse.json(Json.write(body(request))).withIndex(index);
     }
 
     private Object body(ServerRequest request) {
-        return switch (request.method()) {
+        return switch (request.route().name()) {
             case "GET /v1/health/service/" -> services.getOrDefault(request.name(), List.of());
             case "GET /v1/query" ->
                     queries.keySet().stream().map(name -> Map.of("Name", name)).toList();
-            case ServerRequest.QUERY_EXECUTE -> queries.get(request.name());
+            case "GET /v1/query/*/execute" -> queries.get(request.name());
             case "GET /v1/catalog/node/" -> {
                 var body = new HashMap<String, Object>();
                 body.put("Node", nodes.get(request.name()));
@@ -146,7 +146,7 @@ final class StubCatalog implements ServerClient {
                         .map(entry -> Map.of("Services", List.of(entry.service())))
                         .toList();
             }
-            default -> throw new IllegalArgumentException(request.method());
+            default -> throw new IllegalArgumentException(request.route().name());
         };
     }
 

@@ -48,13 +48,13 @@ class FairnessTest {
         var servers =
                 new ServerClient() {
                     @Override
-                    public ApiResponse readNow(ServerRequest request) {
+                    public ApiResponse tryQuery(ServerRequest request) {
                         onSelector.accept(request.client());
                         return onVirtualThread == null ? OK : null;
                     }
 
                     @Override
-                    public ApiResponse read(ServerRequest request) {
+                    public ApiResponse call(ServerRequest request) {
                         if (onVirtualThread != null && !request.client().isEmpty()) {
                             onVirtualThread.accept(request.client());
                         }

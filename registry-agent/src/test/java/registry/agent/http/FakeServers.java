@@ -16,6 +16,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.rpc.StreamingBody;
+import registry.server.acl.AclEndpoint;
 
 /**
  * Servers with one index for all they know: every write moves it and wakes all that is held. Keys
@@ -47,7 +48,7 @@ final class FakeServers implements ServerClient {
     }
 
     @Override
-    public ApiResponse read(ServerRequest request) throws InterruptedException {
+    public ApiResponse call(ServerRequest request) throws InterruptedException {
         if (recording) {
             asked.add(request);
         }
@@ -65,7 +66,7 @@ final class FakeServers implements ServerClient {
             change();
             return ApiResponse.json(Json.write(true)).withIndex(0);
         }
-        if (!hasAccessControl && request.method().equals(ServerRequest.ACL_GRANT)) {
+        if (!hasAccessControl && request.route() == AclEndpoint.GRANT) {
             throw new ApiException(ApiException.Kind.ACL_DISABLED, "ACL support disabled");
         }
         if (busy) {
@@ -92,8 +93,8 @@ final class FakeServers implements ServerClient {
         if (content != null) {
             return ApiResponse.json(ByteArrays.NONE).withContent(content).withIndex(index.get());
         }
-        if (!request.method().equals("GET /v1/kv/")) {
-            byte[] json = request.has("pretty") ? Json.writePretty(Json.tree(body)) : body;
+        if (!request.route().name().equals("GET /v1/kv/")) {
+            byte[] json = request.pretty() ? Json.writePretty(Json.tree(body)) : body;
             return ApiResponse.json(json).withIndex(index.get());
         }
         byte[] value = values.get(request.name());

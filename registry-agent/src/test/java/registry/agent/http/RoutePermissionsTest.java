@@ -42,6 +42,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.Server;
+import registry.server.acl.AclEndpoint;
 import registry.server.acl.policy.DefaultPolicy;
 import registry.server.acl.policy.ResolvedToken;
 import registry.server.config.AclConfig;
@@ -267,17 +268,17 @@ class RoutePermissionsTest {
         }
 
         @Override
-        public ApiResponse read(ServerRequest request) throws InterruptedException {
+        public ApiResponse call(ServerRequest request) throws InterruptedException {
             if (cut) {
                 throw ApiException.noLeader();
             }
-            if (request.method().equals(ServerRequest.ACL_GRANT) && request.minIndex() == 0) {
+            if (request.route() == AclEndpoint.GRANT && request.minIndex() == 0) {
                 fresh.incrementAndGet();
             }
-            if (open && request.method().equals(ServerRequest.ACL_GRANT)) {
+            if (open && request.route() == AclEndpoint.GRANT) {
                 throw new ApiException(ApiException.Kind.ACL_DISABLED, "disabled");
             }
-            var read = new FutureTask<>(() -> serverClient.read(request));
+            var read = new FutureTask<>(() -> serverClient.call(request));
             asked.add(read);
             if (cut) {
                 read.cancel(true);
@@ -569,7 +570,7 @@ class RoutePermissionsTest {
         var silent =
                 new Reachable(server) {
                     @Override
-                    public ApiResponse read(ServerRequest request) throws InterruptedException {
+                    public ApiResponse call(ServerRequest request) throws InterruptedException {
                         if (request.isWrite()) {
                             sent.add(request.token());
                             return ApiResponse.json(Json.write(true));

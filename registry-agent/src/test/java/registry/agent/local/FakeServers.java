@@ -14,8 +14,10 @@ import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.catalog.CatalogEndpoint;
 
 /** A catalogue in memory that answers as servers do, and can be taken down. */
 public final class FakeServers implements ServerClient {
@@ -38,7 +40,7 @@ public final class FakeServers implements ServerClient {
     private long index = 1;
 
     @Override
-    public synchronized ApiResponse write(String method, Object request) {
+    public synchronized ApiResponse write(RpcRoute route, Object request) {
         if (!up) {
             throw ApiException.noLeader();
         }
@@ -46,7 +48,7 @@ public final class FakeServers implements ServerClient {
         switch (request) {
             case CatalogRegistration registration -> register(registration);
             case CatalogDeregistration deregistration -> deregister(deregistration);
-            default -> throw new IllegalArgumentException(method);
+            default -> throw new IllegalArgumentException(route.name());
         }
         index++;
         notifyAll();
@@ -113,7 +115,7 @@ public final class FakeServers implements ServerClient {
     }
 
     @Override
-    public synchronized ApiResponse read(ServerRequest request) throws InterruptedException {
+    public synchronized ApiResponse call(ServerRequest request) throws InterruptedException {
         while (up && request.minIndex() >= index) {
             wait();
         }
@@ -134,19 +136,20 @@ public final class FakeServers implements ServerClient {
     }
 
     private synchronized ApiResponse answer(ServerRequest request) {
-        if (request.method().equals("GET /v1/catalog/node-services/") && request.minIndex() == 0) {
+        if (request.route().name().equals("GET /v1/catalog/node-services/")
+                && request.minIndex() == 0) {
             comparisons++;
         }
         Row row = nodes.get(request.name());
         Object body =
-                switch (request.method()) {
+                switch (request.route().name()) {
                     case "GET /v1/catalog/node-services/" ->
                             row == null
                                     ? new NodeView(null, null)
                                     : new NodeView(row.node, List.copyOf(row.services.values()));
                     case "GET /v1/health/node/" ->
                             row == null ? List.of() : List.copyOf(row.checks.values());
-                    default -> throw new IllegalArgumentException(request.method());
+                    default -> throw new IllegalArgumentException(request.route().name());
                 };
         return ApiResponse.json(Json.write(body)).withIndex(index);
     }
@@ -231,7 +234,7 @@ public final class FakeServers implements ServerClient {
     /** Somebody else's registration of a service on a node. */
     public void registerElsewhere(String node, NodeService service, HealthCheck... checks) {
         write(
-                ServerRequest.CATALOG_REGISTER,
+                CatalogEndpoint.REGISTER_OWN,
                 new CatalogRegistration(
                         "dc1",
                         "",
@@ -247,7 +250,7 @@ public final class FakeServers implements ServerClient {
 
     void deregisterElsewhere(String node, String serviceId, String checkId) {
         write(
-                "PUT /v1/catalog/deregister",
+                CatalogEndpoint.DEREGISTER,
                 new CatalogDeregistration("dc1", node, serviceId, checkId));
     }
 

@@ -13,7 +13,6 @@ import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
@@ -31,10 +30,13 @@ import registry.api.CatalogDeregistration;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.Server;
+import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
+import registry.server.health.HealthEndpoint;
 
 /** Local state and a server in one process over one database, as in an agent of a single node. */
 class RealServerTest {
@@ -122,7 +124,7 @@ class RealServerTest {
         state.addService(service.with("", List.of(check), service.weights()), false);
         await().atMost(20, SECONDS)
                 .until(() ->
-                        new String(ask("GET /v1/health/node/").body(), UTF_8)
+                        new String(ask(HealthEndpoint.NODE).body(), UTF_8)
                                 .contains("connection refused"));
         state.addService(service("last", "last"), false);
         int before = calls.get();
@@ -130,7 +132,7 @@ class RealServerTest {
         // Each makes the agent compare all that it has.
         for (int times = 1; times <= 2; times++) {
             server.write(
-                    "PUT /v1/catalog/deregister", new CatalogDeregistration("dc1", "n1", "", "t"));
+                    CatalogEndpoint.DEREGISTER, new CatalogDeregistration("dc1", "n1", "", "t"));
             await().atMost(20, SECONDS).until(() -> status("t").equals("passing"));
             assertThat(calls).hasValue(before + times);
         }
@@ -139,7 +141,7 @@ class RealServerTest {
     private String status(String checkId) throws InterruptedException {
         try {
             for (HealthCheck check :
-                    Json.read(ask("GET /v1/health/node/").body(), HealthCheck[].class)) {
+                    Json.read(ask(HealthEndpoint.NODE).body(), HealthCheck[].class)) {
                 if (check.checkId().equals(checkId)) {
                     return check.status();
                 }
@@ -150,7 +152,7 @@ class RealServerTest {
         return "";
     }
 
-    private ApiResponse ask(String method) throws InterruptedException {
-        return server.read(ServerRequest.now(method, "n1", Map.of()));
+    private ApiResponse ask(RpcRoute route) throws InterruptedException {
+        return server.call(ServerRequest.of(route, "n1"));
     }
 }

@@ -23,11 +23,13 @@ import registry.common.net.HostPort;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.catalog.CatalogEndpoint;
+import registry.server.kv.KvEndpoint;
+import registry.server.session.SessionEndpoint;
 
 /** What is counted and measured, as Consul and Prometheus show it. */
 class MetricsTest {
-    private static final ServerRequest DESTROY =
-            ServerRequest.now("PUT /v1/session/destroy/", "id", Map.of()).with(new byte[0]);
+    private static final ServerRequest DESTROY = ServerRequest.of(SessionEndpoint.DESTROY, "id");
 
     /** 2026-11-22 12:00:40 UTC, as in the captures. */
     private final AtomicLong millis = new AtomicLong(1_795_348_840_000L);
@@ -232,8 +234,8 @@ class MetricsTest {
     void writesAreMeasuredUnderConsulsNames() throws InterruptedException {
         Metrics metrics = metrics(plain());
         var metered = new MeteredServerClient(new NoServers(), metrics, false);
-        metered.read(DESTROY);
-        metered.read(ServerRequest.now("PUT /v1/kv/", "k", Map.of()).with(new byte[0]));
+        metered.call(DESTROY);
+        metered.call(ServerRequest.of(KvEndpoint.PUT, "k"));
         assertThat(metrics.finished().samples())
                 .extracting(Metrics.Interval::name)
                 .containsExactly("consul.kvs.apply", "consul.session.apply");
@@ -246,12 +248,12 @@ class MetricsTest {
                         new Telemetry(
                                 Duration.ofSeconds(60), "", "consul", true, MetricsTargets.NONE));
         var answering = new MeteredServerClient(new NoServers(), metrics, true);
-        answering.read(DESTROY);
+        answering.call(DESTROY);
         for (ApiException error : List.of(ApiException.noLeader(), ApiException.notFound("x"))) {
             var failing = new MeteredServerClient(new Failing(error), metrics, true);
-            assertThatThrownBy(() -> failing.read(DESTROY)).isSameAs(error);
-            ServerRequest read = ServerRequest.now("GET /v1/catalog/nodes", "", Map.of());
-            assertThatThrownBy(() -> failing.read(read)).isSameAs(error);
+            assertThatThrownBy(() -> failing.call(DESTROY)).isSameAs(error);
+            ServerRequest read = ServerRequest.of(CatalogEndpoint.NODES);
+            assertThatThrownBy(() -> failing.call(read)).isSameAs(error);
         }
         assertThat(metrics.prometheus())
                 .contains("consul_client_rpc 5\n", "consul_client_rpc_failed 2\n");
@@ -265,7 +267,7 @@ class MetricsTest {
         }
 
         @Override
-        public ApiResponse read(ServerRequest request) {
+        public ApiResponse call(ServerRequest request) {
             throw error;
         }
     }
@@ -273,7 +275,7 @@ class MetricsTest {
     /** Says yes to every call. */
     private static class NoServers implements ServerClient {
         @Override
-        public ApiResponse read(ServerRequest request) {
+        public ApiResponse call(ServerRequest request) {
             return ApiResponse.json("true".getBytes(UTF_8));
         }
     }

@@ -14,10 +14,10 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
+import registry.server.health.HealthEndpoint;
 
 class AgentCacheTest {
-    private static final ServerRequest WEB =
-            ServerRequest.now("GET /v1/health/service/", "web", Map.of());
+    private static final ServerRequest WEB = ServerRequest.of(HealthEndpoint.SERVICE, "web");
 
     private final Site site = new Site();
     private final AgentCache kept = new AgentCache();
@@ -29,7 +29,7 @@ class AgentCacheTest {
             return known;
         }
         try {
-            ApiResponse reply = site.read(wanted);
+            ApiResponse reply = site.call(wanted);
             kept.keep(client, site, wanted, reply);
             return reply;
         } catch (InterruptedException e) {
@@ -66,7 +66,7 @@ class AgentCacheTest {
 
     @Test
     void ageIncludesAgeAtServerAndTimeInCache() throws InterruptedException {
-        ApiResponse first = site.read(WEB);
+        ApiResponse first = site.call(WEB);
         kept.keep(
                 client,
                 site,
@@ -74,7 +74,7 @@ class AgentCacheTest {
                 first.with(new ApiResponse.QueryMeta(false, first.index(), true, 60_000)));
         await().until(() -> read(WEB).lastContactMillis() > 60_000);
 
-        kept.keep(client, site, WEB, site.read(WEB));
+        kept.keep(client, site, WEB, site.call(WEB));
 
         assertThat(read(WEB).lastContactMillis()).isLessThan(60_000);
     }
@@ -82,7 +82,7 @@ class AgentCacheTest {
     @Test
     void doesNotCacheLargeRequests() {
         ServerRequest large =
-                ServerRequest.now(WEB.method(), "web", Map.of("tag", List.of("x".repeat(100_000))));
+                ServerRequest.of(WEB.route(), "web", Map.of("tag", List.of("x".repeat(100_000))));
         read(large);
         read(WEB);
         assertThat(kept.find(large)).isNull();
@@ -95,11 +95,11 @@ class AgentCacheTest {
         client = InetAddress.ofLiteral("10.0.0.1");
         read(WEB);
         client = InetAddress.ofLiteral("10.0.0.2");
-        ServerRequest first = ServerRequest.now("GET /v1/health/service/", "n0", Map.of());
+        ServerRequest first = ServerRequest.of(HealthEndpoint.SERVICE, "n0");
         read(first);
-        ServerRequest second = ServerRequest.now("GET /v1/health/service/", "n1", Map.of());
+        ServerRequest second = ServerRequest.of(HealthEndpoint.SERVICE, "n1");
         for (int n = 1; n < 300; n++) {
-            read(ServerRequest.now("GET /v1/health/service/", "n" + n, Map.of()));
+            read(ServerRequest.of(HealthEndpoint.SERVICE, "n" + n));
             assertThat(kept.find(first)).isNotNull();
         }
         assertThat(kept.find(WEB)).isNotNull();

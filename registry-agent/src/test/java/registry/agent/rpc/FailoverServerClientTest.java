@@ -13,11 +13,13 @@ import org.junit.jupiter.api.Test;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.health.HealthEndpoint;
+import registry.server.kv.KvEndpoint;
 
 class FailoverServerClientTest {
     private static final String NONE = "[]";
     private static final ServerRequest PASSING =
-            ServerRequest.now("GET /v1/health/service/", "web", Map.of("passing", List.of("")));
+            ServerRequest.of(HealthEndpoint.SERVICE, "web", Map.of("passing", List.of("")));
 
     private final Site own = new Site();
     private final Site near = new Site();
@@ -31,7 +33,7 @@ class FailoverServerClientTest {
     }
 
     private ApiResponse read(ServerRequest request) throws InterruptedException {
-        return any.read(request);
+        return any.call(request);
     }
 
     private static String text(ApiResponse reply) {
@@ -92,7 +94,7 @@ class FailoverServerClientTest {
 
     @Test
     void writesHaveToNameTheirDatacenter() {
-        var write = ServerRequest.now("PUT /v1/kv/", "a", Map.of()).with(new byte[1]);
-        assertThatThrownBy(() -> any.read(write)).hasMessage("dc=any is for reads only");
+        var write = ServerRequest.of(KvEndpoint.PUT, "a").withBody(new byte[1]);
+        assertThatThrownBy(() -> any.call(write)).hasMessage("dc=any is for reads only");
     }
 }

@@ -18,7 +18,7 @@ final class HeldReads {
 
     /** Begins a read on a thread of its own. */
     static FutureTask<ApiResponse> begin(ServerClient servers, ServerRequest request) {
-        var task = new FutureTask<>(() -> servers.read(request));
+        var task = new FutureTask<>(() -> servers.call(request));
         Thread.startVirtualThread(task);
         return task;
     }

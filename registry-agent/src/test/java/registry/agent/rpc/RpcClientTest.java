@@ -12,7 +12,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.Random;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -43,6 +42,9 @@ import registry.rpc.encryption.Admission.Role;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
+import registry.server.ServerRoutes;
+import registry.server.catalog.CatalogEndpoint;
+import registry.server.kv.KvEndpoint;
 import registry.server.membership.MembershipView;
 import registry.server.rpc.LeaderForwarder;
 import registry.server.rpc.RpcServer;
@@ -121,14 +123,16 @@ class RpcClientTest {
             InetSocketAddress at = hub.listen(new InetSocketAddress("127.0.0.1", 0));
             this.port = at.getPort();
             this.address = "127.0.0.1:" + port;
-            this.rpc = new LeaderForwarder(this, hub, name, address, Datacenters.NONE);
+            this.rpc =
+                    new LeaderForwarder(
+                            this, hub, name, address, Datacenters.NONE, ServerRoutes::find);
             hub.serve(rpc.service());
             opened.add(this);
             gossip.put(name, port, MembershipView.State.ALIVE);
         }
 
         @Override
-        public ApiResponse read(ServerRequest request) throws InterruptedException {
+        public ApiResponse call(ServerRequest request) throws InterruptedException {
             if (request.isWrite()) {
                 ids.add(WriteContext.id());
                 if (dies) {
@@ -176,7 +180,6 @@ class RpcClientTest {
     @BeforeAll
     static void loadCodecs() {
         Json.read(Json.write(RemoteServer.Status.NONE), RemoteServer.Status.class);
-        Json.read(Json.write(held(0)), ServerRequest.class);
     }
 
     @AfterEach
@@ -199,8 +202,7 @@ class RpcClientTest {
     }
 
     private static ServerRequest held(long index) {
-        return ServerRequest.now("GET /v1/kv/", "a", Map.of())
-                .waiting(index, Duration.ofMinutes(1));
+        return ServerRequest.of(KvEndpoint.GET, "a").waiting(index, Duration.ofMinutes(1));
     }
 
     private static String from(Future<ApiResponse> answer) throws Exception {
@@ -209,7 +211,7 @@ class RpcClientTest {
 
     @Test
     void withoutServersItSaysSoAtOnce() {
-        assertThatThrownBy(() -> client().write("PUT /v1/catalog/deregister", ""))
+        assertThatThrownBy(() -> client().write(CatalogEndpoint.DEREGISTER, ""))
                 .hasMessage("No known Consul servers");
     }
 
@@ -236,7 +238,7 @@ class RpcClientTest {
                 client.leader().equals(s2.address) && client.peers().contains(s2.address));
         Future<ApiResponse> answer = HeldReads.begin(client, held(0));
         assertThat(from(answer)).isEqualTo("s2");
-        assertThat(client.write("PUT /v1/catalog/deregister", "").found()).isTrue();
+        assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
     }
 
     @Test
@@ -326,7 +328,7 @@ class RpcClientTest {
     }
 
     private static StreamingBody streamed(RpcClient client) throws InterruptedException {
-        return client.read(held(0).streamed(true)).content();
+        return client.call(held(0).streamed(true)).content();
     }
 
     @Test
@@ -350,7 +352,7 @@ class RpcClientTest {
         Future<ApiResponse> answer = HeldReads.begin(client, held(5));
         await().until(() -> s1.held.size() == 1);
         gossip.put("s1", s1.port, MembershipView.State.FAILED);
-        assertThat(client.write("PUT /v1/catalog/deregister", "").found()).isTrue();
+        assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
         s1.held.answer(s1.reply(6));
         assertThat(from(answer)).isEqualTo("s1");
     }
@@ -366,10 +368,10 @@ class RpcClientTest {
         RpcClient client = client();
         await().until(() -> client.leader().equals(s1.address));
         s2.leader = s2.address;
-        assertThat(client.write("PUT /v1/catalog/deregister", "").found()).isTrue();
+        assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
         assertThat(s1.ids).hasSize(1).doesNotContainNull();
         assertThat(s2.ids).containsExactly(s1.ids.getFirst().asRetry());
-        client.write("PUT /v1/catalog/deregister", "");
+        client.write(CatalogEndpoint.DEREGISTER, "");
         assertThat(s2.ids.get(1).number()).isEqualTo(2);
         assertThat(s2.ids.get(1).oldest()).isEqualTo(2);
     }
@@ -405,7 +407,7 @@ class RpcClientTest {
         Future<ApiResponse> answer = HeldReads.begin(client, held(5));
         long asked = System.nanoTime();
         s2.leader = s2.address;
-        assertThat(client.write("PUT /v1/catalog/deregister", "").found()).isTrue();
+        assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
         assertThat(Duration.ofNanos(System.nanoTime() - asked)).isLessThan(Duration.ofSeconds(8));
         await().atMost(Duration.ofSeconds(8)).until(() -> s2.held.size() == 1);
         s2.held.answer(s2.reply(6));

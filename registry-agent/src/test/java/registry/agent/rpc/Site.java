@@ -10,6 +10,7 @@ import registry.api.ApiException;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.acl.AclEndpoint;
 
 /** The servers of a datacenter, whose only service is set by hand. */
 final class Site implements ServerClient {
@@ -37,7 +38,7 @@ final class Site implements ServerClient {
     }
 
     @Override
-    public synchronized ApiResponse read(ServerRequest request) throws InterruptedException {
+    public synchronized ApiResponse call(ServerRequest request) throws InterruptedException {
         held++;
         try {
             while (!away && request.minIndex() >= index) {
@@ -49,7 +50,7 @@ final class Site implements ServerClient {
         } finally {
             held--;
         }
-        String answer = request.method().equals(ServerRequest.ACL_GRANT) ? grant : instances;
+        String answer = request.route() == AclEndpoint.GRANT ? grant : instances;
         return ApiResponse.json(answer.getBytes(UTF_8))
                 .with(new ApiResponse.QueryMeta(true, index, true, 0));
     }

@@ -34,13 +34,17 @@ import registry.rpc.ServerRequest;
 import registry.rpc.WriteContext;
 import registry.rpc.encryption.Keyring;
 import registry.rpc.transport.Transport;
+import registry.server.ServerRoutes;
+import registry.server.catalog.CatalogEndpoint;
+import registry.server.health.HealthEndpoint;
+import registry.server.kv.KvEndpoint;
 import registry.server.membership.MembershipView;
 import registry.server.rpc.LeaderForwarder;
 
 /** Servers of several datacenters, over real connections. */
 @Execution(ExecutionMode.CONCURRENT)
 class WanDirectoryTest {
-    private static final ServerRequest READ = ServerRequest.now("GET /v1/kv/", "a", Map.of());
+    private static final ServerRequest READ = ServerRequest.of(KvEndpoint.GET, "a");
 
     private final List<AutoCloseable> opened = new ArrayList<>();
 
@@ -72,7 +76,14 @@ class WanDirectoryTest {
         Site(String datacenter, int port, Datacenters others, boolean early) throws IOException {
             this.datacenter = datacenter;
             at = transport.listen(new InetSocketAddress("127.0.0.1", port));
-            rpc = new LeaderForwarder(this, transport, datacenter + "-s1", leader(), others);
+            rpc =
+                    new LeaderForwarder(
+                            this,
+                            transport,
+                            datacenter + "-s1",
+                            leader(),
+                            others,
+                            ServerRoutes::find);
             transport.serve(rpc.service());
             if (!early) {
                 transport.serve(rpc.farService(datacenter, this::self));
@@ -90,7 +101,7 @@ class WanDirectoryTest {
         }
 
         @Override
-        public ApiResponse read(ServerRequest request) throws InterruptedException {
+        public ApiResponse call(ServerRequest request) throws InterruptedException {
             if (request.isWrite()) {
                 writes.add(WriteContext.id());
                 return ApiResponse.json("true".getBytes(UTF_8));
@@ -171,7 +182,7 @@ class WanDirectoryTest {
     }
 
     private static String read(ServerClient servers) throws InterruptedException {
-        return new String(servers.read(READ).body(), UTF_8);
+        return new String(servers.call(READ).body(), UTF_8);
     }
 
     @Test
@@ -184,7 +195,7 @@ class WanDirectoryTest {
 
         assertThat(read(client.in("dc2"))).isEqualTo("dc2");
         assertThat(read(client)).isEqualTo("dc1");
-        assertThat(client.in("dc2").write("PUT /v1/catalog/deregister", "").found()).isTrue();
+        assertThat(client.in("dc2").write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
         assertThat(here.writes).isEmpty();
         // Under the client's own number, so that it is applied once whichever server sends it on.
         assertThat(there.writes).singleElement().extracting(RequestId::number).isEqualTo(1L);
@@ -230,7 +241,7 @@ class WanDirectoryTest {
 
         assertThatThrownBy(() -> read(servers))
                 .hasMessageStartingWith("Remote DC has no server currently reachable: dc2");
-        assertThatThrownBy(() -> servers.write("PUT /v1/catalog/deregister", ""))
+        assertThatThrownBy(() -> servers.write(CatalogEndpoint.DEREGISTER, ""))
                 .isInstanceOfSatisfying(
                         ApiException.class,
                         e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.UNREACHABLE));
@@ -248,13 +259,13 @@ class WanDirectoryTest {
         away.close();
         WanDirectory datacenters = listed(away);
         RpcClient client = clientOf(new Site("dc1", 0, datacenters, false));
-        ServerRequest web = ServerRequest.now("GET /v1/health/service/", "web", Map.of());
-        assertThatThrownBy(() -> new FailoverServerClient(client).in("any").read(web))
+        ServerRequest web = ServerRequest.of(HealthEndpoint.SERVICE, "web");
+        assertThatThrownBy(() -> new FailoverServerClient(client).in("any").call(web))
                 .hasMessageContaining("have not answered yet");
 
         new Site("dc2", away.at.getPort(), Datacenters.NONE, false);
         await().until(() -> datacenters.missing() == null);
-        assertThat(new FailoverServerClient(client).in("any").read(web).found()).isTrue();
+        assertThat(new FailoverServerClient(client).in("any").call(web).found()).isTrue();
     }
 
     /** An address may be given to another machine, or a wrong name corrected. */

@@ -54,6 +54,21 @@ public record AclEndpoint(
     private static final Permission READ = Permission.read(Resource.ACL, "");
     private static final Permission WRITE = Permission.write(Resource.ACL, "");
 
+    /** Resolves the request's own token to a {@link ResolvedToken}, for agents. */
+    public static final ServerRoute<AclEndpoint> GRANT =
+            read("ACL.Grant", null, AclEndpoint::grant);
+
+    /** Returns the {@link AclDenials} of the responding server. */
+    public static final ServerRoute<AclEndpoint> DENIALS =
+            read("ACL.Refusals", READ, (_, _) -> refusals());
+
+    /**
+     * Returns all tokens, policies and roles for replication to another datacenter. They are
+     * omitted if nothing has changed since the index {@code known}.
+     */
+    public static final ServerRoute<AclEndpoint> REPLICATION_SOURCE =
+            read("ACL.Source", WRITE, AclEndpoint::source, "known");
+
     public static final List<ServerRoute<AclEndpoint>> ROUTES =
             List.of(
                     read("/v1/acl/token/self", null, AclEndpoint::self, "expanded"),
@@ -110,20 +125,20 @@ public record AclEndpoint(
                             "/v1/acl/role/",
                             AclTables.ROLES,
                             AclRequestParser::deleteRole),
-                    answer("PUT", "/v1/acl/bootstrap", AclEndpoint::bootstrap),
-                    answer("GET", "/v1/acl/replication", AclEndpoint::replication),
-                    answer("PUT", "/v1/acl/replication", AclEndpoint::accept),
-                    answer("POST", "/v1/internal/acl/authorize", AclEndpoint::authorize),
-                    answer("GET", "/v1/acl/templated-policies", AclEndpoint::templates),
-                    answer("GET", "/v1/acl/auth-methods", AclEndpoint::none),
-                    answer("GET", "/v1/acl/binding-rules", AclEndpoint::none),
-                    answer("GET", "/v1/acl/", AclEndpoint::absent),
-                    answer("PUT", "/v1/acl/", AclEndpoint::absent),
-                    answer("POST", "/v1/acl/", AclEndpoint::absent),
-                    answer("DELETE", "/v1/acl/", AclEndpoint::absent),
-                    read(ServerRequest.ACL_SOURCE, WRITE, AclEndpoint::source),
-                    read(ServerRequest.ACL_GRANT, null, AclEndpoint::grant),
-                    read(ServerRequest.ACL_REFUSALS, READ, (_, _) -> refusals()));
+                    write("PUT", "/v1/acl/bootstrap", AclEndpoint::bootstrap),
+                    leaderQuery("GET", "/v1/acl/replication", AclEndpoint::replication),
+                    write("PUT", "/v1/acl/replication", AclEndpoint::accept),
+                    leaderQuery("POST", "/v1/internal/acl/authorize", AclEndpoint::authorize),
+                    leaderQuery("GET", "/v1/acl/templated-policies", AclEndpoint::templates),
+                    leaderQuery("GET", "/v1/acl/auth-methods", AclEndpoint::none),
+                    leaderQuery("GET", "/v1/acl/binding-rules", AclEndpoint::none),
+                    leaderQuery("GET", "/v1/acl/", AclEndpoint::absent),
+                    leaderQuery("PUT", "/v1/acl/", AclEndpoint::absent),
+                    leaderQuery("POST", "/v1/acl/", AclEndpoint::absent),
+                    leaderQuery("DELETE", "/v1/acl/", AclEndpoint::absent),
+                    GRANT,
+                    DENIALS,
+                    REPLICATION_SOURCE);
 
     private static final List<String> TOKEN_FILTERS =
             List.of("policy", "role", "servicename", "authmethod");
@@ -148,7 +163,7 @@ public record AclEndpoint(
             @Nullable Permission right,
             BiFunction<AclEndpoint, ServerRequest, ReadPlan> handler,
             String... params) {
-        return ServerRoute.whole(
+        return ServerRoute.unfilteredQuery(
                 path,
                 (_, _, caller, _) -> {
                     if (right != null) {
@@ -162,20 +177,26 @@ public record AclEndpoint(
                 params);
     }
 
-    /** What the leader alone answers. */
-    private static ServerRoute<AclEndpoint> answer(
-            String method, String path, ServerRoute.Write<AclEndpoint> handler) {
-        return ServerRoute.write(
-                method,
-                path,
-                (endpoint, state, caller, request) -> {
-                    endpoint.requireEnabled();
-                    if (!endpoint.consensus.isReadyLeader()) {
-                        // It may not know yet what its tokens allow.
-                        throw ApiException.noLeader();
-                    }
-                    return handler.answer(endpoint, state, caller, request);
-                });
+    private static ServerRoute<AclEndpoint> write(
+            String method, String path, ServerRoute.Handler<AclEndpoint> handler) {
+        return ServerRoute.write(method, path, onReadyLeader(handler));
+    }
+
+    private static ServerRoute<AclEndpoint> leaderQuery(
+            String method, String path, ServerRoute.Handler<AclEndpoint> handler) {
+        return ServerRoute.leaderQuery(method, path, onReadyLeader(handler));
+    }
+
+    /** Runs a handler only if ACLs are enabled and this leader has applied all earlier terms. */
+    private static ServerRoute.Handler<AclEndpoint> onReadyLeader(
+            ServerRoute.Handler<AclEndpoint> handler) {
+        return (endpoint, state, caller, request) -> {
+            endpoint.requireEnabled();
+            if (!endpoint.consensus.isReadyLeader()) {
+                throw ApiException.noLeader();
+            }
+            return handler.handle(endpoint, state, caller, request);
+        };
     }
 
     /**
@@ -188,7 +209,7 @@ public record AclEndpoint(
             String path,
             TableDef<?> table,
             BiFunction<State, ServerRequest, Supplier<AclOp>> reader) {
-        return answer(
+        return write(
                 method,
                 path,
                 (endpoint, state, caller, request) -> {

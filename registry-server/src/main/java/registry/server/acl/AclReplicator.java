@@ -112,10 +112,10 @@ public final class AclReplicator implements AutoCloseable {
         long known = unchanged ? status().replicatedIndex() : 0;
         var params = Map.of("known", List.of(Long.toString(known)));
         ServerRequest wanted =
-                ServerRequest.now(ServerRequest.ACL_SOURCE, "", params)
+                ServerRequest.of(AclEndpoint.REPLICATION_SOURCE, "", params)
                         .withToken(primary.secret().get())
                         .waiting(known, HEARTBEAT);
-        ApiResponse reply = primary.servers().read(wanted);
+        ApiResponse reply = primary.servers().call(wanted);
         AclReplicationPayload there = Json.read(reply.body(), AclReplicationPayload.class);
         requireSameCluster(there.cluster());
         List<String> conflicts = there.complete() ? apply(there) : status().conflicts();
@@ -221,7 +221,7 @@ public final class AclReplicator implements AutoCloseable {
      */
     ApiResponse passOn(ServerRequest write) throws InterruptedException {
         try {
-            ApiResponse written = primary.servers().read(write);
+            ApiResponse written = primary.servers().call(write);
             awaitCopy(Json.tree(written.body()).path("ModifyIndex").asLong());
             return written;
         } catch (ApiException e) {

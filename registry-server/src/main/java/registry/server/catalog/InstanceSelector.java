@@ -21,14 +21,21 @@ public record InstanceSelector(
         List<String> tags, List<Map.Entry<String, String>> nodeMeta, String near) {
     public static InstanceSelector of(ServerRequest request) {
         List<Map.Entry<String, String>> pairs = new ArrayList<>();
-        for (String pair : request.all("node-meta")) {
+        for (String pair : selector(request, "node-meta")) {
             int colon = pair.indexOf(':');
             pairs.add(
                     colon < 0
                             ? Map.entry(pair, "")
                             : Map.entry(pair.substring(0, colon), pair.substring(colon + 1)));
         }
-        return new InstanceSelector(request.all("tag"), pairs, request.first("near"));
+        List<String> near = selector(request, "near");
+        return new InstanceSelector(
+                selector(request, "tag"), pairs, near.isEmpty() ? "" : near.getFirst());
+    }
+
+    /** As in Consul, each route supports a subset of the selectors and ignores the others. */
+    private static List<String> selector(ServerRequest request, String param) {
+        return request.route().accepts(param) ? request.all(param) : List.of();
     }
 
     /** Whether nodes make a difference. */

@@ -2,7 +2,7 @@ package registry.server.health;
 
 import java.util.Collection;
 import java.util.List;
-import java.util.Set;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import registry.api.ApiException;
@@ -26,39 +26,52 @@ import registry.server.state.State;
 
 /** The questions about checks and healthy instances. Source: Consul 1.9.8 */
 public final class HealthEndpoint {
+
+    public static final ServerRoute<HealthEndpoint> NODE =
+            discovery("/v1/health/node/", HealthEndpoint::node, "filter").with(RouteFlag.OF_NODE);
+
+    public static final ServerRoute<HealthEndpoint> SERVICE =
+            discovery(
+                            "/v1/health/service/",
+                            HealthEndpoint::service,
+                            "tag",
+                            "node-meta",
+                            "filter",
+                            "near",
+                            "passing",
+                            "passing-index")
+                    .with(RouteFlag.OF_SERVICE, RouteFlag.ADDRESSES);
+
     public static final List<ServerRoute<HealthEndpoint>> ROUTES =
-            ServerRoute.all(
-                    Set.of(RouteFlag.NAMESPACED, RouteFlag.DISCOVERY),
-                    ServerRoute.read("/v1/health/node/", HealthEndpoint::node, "filter")
-                            .with(RouteFlag.OF_NODE),
-                    ServerRoute.read(
+            List.of(
+                    NODE,
+                    SERVICE,
+                    discovery(
                                     "/v1/health/checks/",
                                     HealthEndpoint::serviceChecks,
                                     "node-meta",
                                     "filter",
                                     "near")
                             .with(RouteFlag.OF_SERVICE),
-                    ServerRoute.read(
+                    discovery(
                             "/v1/health/state/",
                             HealthEndpoint::state,
                             "node-meta",
                             "filter",
                             "near"),
-                    ServerRoute.read(
-                                    "/v1/health/service/",
-                                    HealthEndpoint::service,
-                                    "tag",
-                                    "node-meta",
-                                    "filter",
-                                    "near",
-                                    "passing",
-                                    "passing-index")
-                            .with(RouteFlag.OF_SERVICE),
-                    ServerRoute.read(
-                            "/v1/health/connect/", HealthEndpoint::inMesh, "filter", "passing"),
-                    ServerRoute.read(
-                            "/v1/health/ingress/", HealthEndpoint::inMesh, "filter", "passing"),
-                    ServerRoute.read(
+                    discovery(
+                            "/v1/health/connect/",
+                            HealthEndpoint::inMesh,
+                            "filter",
+                            "passing",
+                            "passing-index"),
+                    discovery(
+                            "/v1/health/ingress/",
+                            HealthEndpoint::inMesh,
+                            "filter",
+                            "passing",
+                            "passing-index"),
+                    discovery(
                             "/v1/health/history",
                             HealthEndpoint::history,
                             "service",
@@ -68,6 +81,14 @@ public final class HealthEndpoint {
 
     private static final String ANY = "any";
     private static final int HISTORY_LIMIT = 100;
+
+    private static ServerRoute<HealthEndpoint> discovery(
+            String path,
+            BiFunction<HealthEndpoint, ServerRequest, ReadPlan> planner,
+            String... params) {
+        return ServerRoute.query(path, planner, params)
+                .with(RouteFlag.NAMESPACED, RouteFlag.DISCOVERY);
+    }
 
     /** {@code /v1/health/node/NAME}. */
     public ReadPlan node(ServerRequest request) {

@@ -42,18 +42,28 @@ import registry.server.state.State;
  * Consul 1.9.8
  */
 public final class UiEndpoint {
+
+    public static final ServerRoute<UiEndpoint> NODES =
+            ServerRoute.query("/v1/internal/ui/nodes", UiEndpoint::nodes, "filter")
+                    .with(RouteFlag.NAMESPACED, RouteFlag.ADDRESSES);
+
+    /** Returns the {@link Counts} for a server's metrics. */
+    public static final ServerRoute<UiEndpoint> COUNTS =
+            ServerRoute.unfilteredQuery(
+                    "Internal.Counts",
+                    ServerRoute.Check.needs(Permission.read(Resource.OPERATOR, "")),
+                    (_, _) -> ReadPlan.now((state, _) -> count(state)));
+
     public static final List<ServerRoute<UiEndpoint>> ROUTES =
-            ServerRoute.all(
-                    Set.of(RouteFlag.NAMESPACED),
-                    ServerRoute.read("/v1/internal/ui/nodes", UiEndpoint::nodes, "filter"),
-                    ServerRoute.read("/v1/internal/ui/node/", UiEndpoint::node)
-                            .with(RouteFlag.OF_NODE),
-                    ServerRoute.read("/v1/internal/ui/services", UiEndpoint::services, "filter"),
-                    ServerRoute.read("/v1/internal/ui/indexes", UiEndpoint::indexes),
-                    ServerRoute.whole(
-                            ServerRequest.INTERNAL_COUNTS,
-                            ServerRoute.Check.needs(Permission.read(Resource.OPERATOR, "")),
-                            (_, _) -> ReadPlan.now((state, _) -> count(state))));
+            List.of(
+                    NODES,
+                    COUNTS,
+                    ServerRoute.query("/v1/internal/ui/node/", UiEndpoint::node)
+                            .with(RouteFlag.NAMESPACED, RouteFlag.ADDRESSES, RouteFlag.OF_NODE),
+                    ServerRoute.query("/v1/internal/ui/services", UiEndpoint::services, "filter")
+                            .with(RouteFlag.NAMESPACED),
+                    ServerRoute.query("/v1/internal/ui/indexes", UiEndpoint::indexes)
+                            .with(RouteFlag.NAMESPACED));
 
     /** A node without its datacenter and indexes, with all that is on it. */
     private record NodeInfo(

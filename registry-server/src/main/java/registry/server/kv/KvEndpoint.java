@@ -2,7 +2,6 @@ package registry.server.kv;
 
 import java.util.Collection;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -18,6 +17,7 @@ import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
 import registry.server.acl.policy.AccessLevel;
 import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.CompiledPolicy;
 import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
 import registry.server.rpc.Proposer;
@@ -34,10 +34,8 @@ import registry.server.state.State;
 public record KvEndpoint(Proposer proposer, boolean listsKeys) {
     private static final String PATH = "/v1/kv/";
 
-    public static final List<ServerRoute<KvEndpoint>> ROUTES =
-            ServerRoute.all(
-                    Set.of(RouteFlag.NAMESPACED),
-                    ServerRoute.read(
+    public static final ServerRoute<KvEndpoint> GET =
+            ServerRoute.query(
                             PATH,
                             KvEndpoint::check,
                             KvEndpoint::get,
@@ -46,18 +44,42 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
                             "seperator",
                             "recurse",
                             "locked",
-                            "raw"),
-                    ServerRoute.write(
-                                    "PUT",
-                                    PATH,
-                                    KvEndpoint::put,
-                                    "flags",
-                                    "cas",
-                                    "acquire",
-                                    "release")
-                            .with(RouteFlag.VALUE_BODY, RouteFlag.FREQUENT),
-                    ServerRoute.write("DELETE", PATH, KvEndpoint::delete, "recurse", "cas")
-                            .with(RouteFlag.FREQUENT));
+                            "raw")
+                    .with(RouteFlag.NAMESPACED)
+                    .with(new GetOptions());
+
+    public static final ServerRoute<KvEndpoint> PUT =
+            ServerRoute.write("PUT", PATH, KvEndpoint::put, "flags", "cas", "acquire", "release")
+                    .with(RouteFlag.NAMESPACED, RouteFlag.VALUE_BODY, RouteFlag.FREQUENT)
+                    .timedAs("kvs.apply");
+
+    public static final ServerRoute<KvEndpoint> DELETE =
+            ServerRoute.write("DELETE", PATH, KvEndpoint::delete, "recurse", "cas")
+                    .with(RouteFlag.NAMESPACED, RouteFlag.FREQUENT)
+                    .timedAs("kvs.apply");
+
+    public static final List<ServerRoute<KvEndpoint>> ROUTES = List.of(GET, PUT, DELETE);
+
+    private static final class GetOptions implements ServerRoute.QueryOptions {
+        @Override
+        public boolean isCheap(ServerRequest request) {
+            return !isPrefixQuery(request);
+        }
+
+        /**
+         * Depends only on the rules, so that the header does not reveal that a hidden key exists.
+         */
+        @Override
+        public boolean reportsFiltered(
+                CompiledPolicy rules, ServerRequest request, boolean rowsHidden) {
+            Permission keys = Permission.read(Resource.KEY, request.name());
+            return isPrefixQuery(request) && rules.grantSomeBelow(keys) && !rules.allowBelow(keys);
+        }
+    }
+
+    private static boolean isPrefixQuery(ServerRequest request) {
+        return request.has("keys") || request.has("recurse");
+    }
 
     ApiResponse put(State state, Authorizer caller, ServerRequest request) {
         refuseConflict(request, "cas", "acquire", "release");
@@ -126,7 +148,7 @@ public record KvEndpoint(Proposer proposer, boolean listsKeys) {
 
     /** One key needs its right whether it exists or not. Of many, those without are left out. */
     void check(State state, Authorizer caller, ServerRequest request) {
-        if (!request.has("keys") && !request.has("recurse")) {
+        if (!isPrefixQuery(request)) {
             caller.require(Permission.read(Resource.KEY, request.name()));
         } else if (listsKeys) {
             caller.require(new Permission(Resource.KEY, AccessLevel.LIST, request.name()));

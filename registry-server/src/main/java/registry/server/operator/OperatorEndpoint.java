@@ -13,6 +13,7 @@ import registry.api.AutopilotConfig;
 import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
 import registry.server.acl.policy.AccessLevel;
 import registry.server.acl.policy.Authorizer;
@@ -45,23 +46,28 @@ public record OperatorEndpoint(
     private static final String AUTOPILOT = "/v1/operator/autopilot/";
     private static final String RAFT = "/v1/operator/raft/";
 
-    /** Agents answer it themselves if an old answer will do. */
-    public static final ServerRoute<OperatorEndpoint> SERVERS =
-            ServerRoute.write("GET", RAFT + "configuration", OperatorEndpoint::servers);
+    /** The Raft configuration. With {@code ?stale}, an agent responds from its own knowledge. */
+    public static final ServerRoute<OperatorEndpoint> RAFT_CONFIGURATION =
+            ServerRoute.leaderQuery("GET", RAFT + "configuration", OperatorEndpoint::servers)
+                    .with(RouteFlag.AGENT_HANDLER);
+
+    public static final ServerRoute<OperatorEndpoint> AUTOPILOT_HEALTH =
+            ServerRoute.leaderQuery("GET", AUTOPILOT + "health", OperatorEndpoint::health);
 
     public static final List<ServerRoute<OperatorEndpoint>> ROUTES =
             List.of(
+                    RAFT_CONFIGURATION,
+                    AUTOPILOT_HEALTH,
                     ServerRoute.write(
                             "DELETE", RAFT + "peer", OperatorEndpoint::removePeer, "id", "address"),
                     ServerRoute.write(
                             "POST", RAFT + "transfer-leader", OperatorEndpoint::transfer, "id"),
-                    ServerRoute.write(
+                    ServerRoute.leaderQuery(
                             "GET", AUTOPILOT + "configuration", OperatorEndpoint::configuration),
                     ServerRoute.write(
                             "PUT", AUTOPILOT + "configuration", OperatorEndpoint::set, "cas"),
-                    ServerRoute.write("GET", AUTOPILOT + "health", OperatorEndpoint::health),
-                    ServerRoute.write("GET", AUTOPILOT + "state", OperatorEndpoint::state),
-                    ServerRoute.write("GET", "/v1/operator/usage", OperatorEndpoint::usage));
+                    ServerRoute.leaderQuery("GET", AUTOPILOT + "state", OperatorEndpoint::state),
+                    ServerRoute.leaderQuery("GET", "/v1/operator/usage", OperatorEndpoint::usage));
 
     private static final String PROTOCOL = "3";
     private static final int UNHEALTHY = 429;

@@ -1,13 +1,10 @@
 package registry.server.preparedquery;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +17,7 @@ import registry.api.json.GoDuration;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
 import registry.rpc.RouteFlag;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.server.acl.policy.Authorizer;
 import registry.server.acl.policy.Permission;
@@ -33,30 +31,57 @@ import registry.server.state.State;
 
 /** Keeps prepared queries, shows them and runs them. Source: Consul 1.9.8 */
 public record QueryEndpoint(Proposer proposer, Consensus consensus, String datacenter) {
+
+    /** Makes an execution that finds no instance return the query, for {@link QueryFailover}. */
+    static final String FAILOVER = "_failover";
+
+    private static final String APPLY_TIMER = "prepared-query.apply";
+
+    private static final String[] EXECUTION_PARAMS = {
+        "near", "limit", "connect", RpcRoute.AGENT_PARAM, RpcRoute.CLIENT_IP_PARAM, FAILOVER
+    };
+
+    public static final ServerRoute<QueryEndpoint> CREATE =
+            ServerRoute.write("POST", "/v1/query", QueryEndpoint::create).timedAs(APPLY_TIMER);
+
+    public static final ServerRoute<QueryEndpoint> LIST =
+            ServerRoute.query("/v1/query", QueryEndpoint::list).with(RouteFlag.DISCOVERY);
+
+    public static final ServerRoute<QueryEndpoint> EXECUTE =
+            ServerRoute.query("/v1/query/*/execute", QueryEndpoint::execute, EXECUTION_PARAMS)
+                    .with(RouteFlag.DISCOVERY, RouteFlag.UNCACHEABLE)
+                    .with(new ExecuteOptions());
+
+    /** Executes the {@link ServiceQuery} in the body on behalf of another datacenter. */
+    public static final ServerRoute<QueryEndpoint> EXECUTE_REMOTE =
+            ServerRoute.query("PreparedQuery.Run", QueryEndpoint::run, EXECUTION_PARAMS)
+                    .with(RouteFlag.QUERY_BODY);
+
     public static final List<ServerRoute<QueryEndpoint>> ROUTES =
-            ServerRoute.all(
-                    Set.of(RouteFlag.DISCOVERY),
-                    ServerRoute.write("POST", "/v1/query", QueryEndpoint::create),
-                    ServerRoute.write("PUT", "/v1/query/", QueryEndpoint::update),
-                    ServerRoute.write("DELETE", "/v1/query/", QueryEndpoint::delete),
-                    ServerRoute.read("/v1/query", QueryEndpoint::list),
-                    ServerRoute.read("/v1/query/", QueryEndpoint::get),
-                    ServerRoute.read(
-                            "/v1/query/*/execute",
-                            QueryEndpoint::execute,
-                            "near",
-                            "limit",
-                            "connect",
-                            ServerRoute.AGENT,
-                            ServerRoute.ADDRESS),
-                    ServerRoute.read("/v1/query/*/explain", QueryEndpoint::explain),
-                    ServerRoute.read(ServerRequest.QUERY_RUN, QueryEndpoint::run));
+            List.of(
+                    CREATE,
+                    LIST,
+                    EXECUTE,
+                    EXECUTE_REMOTE,
+                    ServerRoute.write("PUT", "/v1/query/", QueryEndpoint::update)
+                            .timedAs(APPLY_TIMER),
+                    ServerRoute.write("DELETE", "/v1/query/", QueryEndpoint::delete)
+                            .timedAs(APPLY_TIMER),
+                    ServerRoute.query("/v1/query/", QueryEndpoint::get).with(RouteFlag.DISCOVERY),
+                    ServerRoute.query("/v1/query/*/explain", QueryEndpoint::explain)
+                            .with(RouteFlag.DISCOVERY));
+
+    /** A query that was stored with a token runs with that token instead of the caller's. */
+    private static final class ExecuteOptions implements ServerRoute.QueryOptions {
+        @Override
+        public String tokenOverride(State state, ServerRequest request) {
+            PreparedQuery query = QueryTable.resolve(state, request.name());
+            return query == null ? "" : query.token();
+        }
+    }
 
     private static final String INVALID = "Invalid prepared query: ";
     private static final String HIDDEN = "<hidden>";
-
-    /** With this parameter an execution that finds nothing shows the query, for others to run. */
-    static final String FAILOVER = "failover";
 
     private static final Permission MANAGE = Permission.write(Resource.ACL, "");
 
@@ -228,10 +253,9 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
                 meta);
     }
 
-    /** Runs a query of another datacenter, which the name holds as JSON. */
+    /** Handles {@link #EXECUTE_REMOTE}. */
     public ReadPlan run(ServerRequest request) {
-        ServiceQuery query =
-                RequestBodyDecoder.readInternal(request.name().getBytes(UTF_8), ServiceQuery.class);
+        ServiceQuery query = RequestBodyDecoder.readInternal(request.body(), ServiceQuery.class);
         Meta meta = Meta.of(request, consensus);
         return now(
                 (state, caller) -> executed(query, PreparedQuery.Dns.NONE, request, state, meta));

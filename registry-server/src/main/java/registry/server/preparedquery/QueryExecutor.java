@@ -16,11 +16,11 @@ import registry.api.Node;
 import registry.api.PreparedQuery.ServiceQuery;
 import registry.api.ServiceEntry;
 import registry.api.compat.GoBool;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.Instance;
 import registry.server.catalog.InstanceSelector;
-import registry.server.rpc.ServerRoute;
 import registry.server.state.Keys;
 import registry.server.state.State;
 
@@ -60,8 +60,8 @@ final class QueryExecutor {
     private static String near(State state, ServiceQuery query, ServerRequest asked) {
         String near = asked.first("near").isEmpty() ? query.near() : asked.first("near");
         return switch (near) {
-            case ServerRoute.AGENT -> asked.first(near);
-            case ServerRoute.ADDRESS -> nodeAt(state, asked.first(near));
+            case RpcRoute.AGENT_PARAM -> asked.first(near);
+            case RpcRoute.CLIENT_IP_PARAM -> nodeAt(state, asked.first(near));
             default -> near;
         };
     }

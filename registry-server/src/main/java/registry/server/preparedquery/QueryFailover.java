@@ -15,6 +15,7 @@ import registry.api.PreparedQuery.Failover;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
 import registry.rpc.Datacenters;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
@@ -34,12 +35,11 @@ public record QueryFailover(
         Supplier<@Nullable ApiException> missing)
         implements ServerClient.Forwarding {
     @Override
-    public ApiResponse read(ServerRequest request) throws InterruptedException {
-        if (!request.method().equals(ServerRequest.QUERY_EXECUTE)) {
-            return serverClient.read(request);
+    public ApiResponse call(ServerRequest request) throws InterruptedException {
+        if (request.route() != QueryEndpoint.EXECUTE) {
+            return serverClient.call(request);
         }
-        ApiResponse own =
-                serverClient.read(asked(request, ServerRequest.QUERY_EXECUTE, request.name()));
+        ApiResponse own = serverClient.call(asked(request, QueryEndpoint.EXECUTE, request.name()));
         return showsQuery(own) ? elsewhere(request, own) : own;
     }
 
@@ -50,10 +50,10 @@ public record QueryFailover(
     }
 
     /** The parameters of an execution, and one that asks for what another datacenter needs. */
-    private static ServerRequest asked(ServerRequest request, String method, String name) {
+    private static ServerRequest asked(ServerRequest request, RpcRoute route, String name) {
         var params = new TreeMap<>(request.params());
         params.put(QueryEndpoint.FAILOVER, List.of(""));
-        return request.asking(method, name, params);
+        return request.derive(route, name, params);
     }
 
     /** The nearest ones first, then those that are listed. */
@@ -80,8 +80,7 @@ public record QueryFailover(
         var answer = (ObjectNode) Json.tree(own.body());
         JsonNode dns = answer.path("DNS");
         byte[] query = Json.write(answer.path("Query"));
-        ServerRequest run =
-                asked(wanted, ServerRequest.QUERY_RUN, new String(query, StandardCharsets.UTF_8));
+        ServerRequest run = asked(wanted, QueryEndpoint.EXECUTE_REMOTE, "").withBody(query);
         Failover failover =
                 Json.read(Json.write(answer.path("Query").path("Failover")), Failover.class);
         List<String> known = names.get();
@@ -94,7 +93,7 @@ public record QueryFailover(
         for (String datacenter : targets) {
             failovers++;
             try {
-                answer = (ObjectNode) Json.tree(servers.apply(datacenter).read(run).body());
+                answer = (ObjectNode) Json.tree(servers.apply(datacenter).call(run).body());
             } catch (ApiException e) {
                 lost = e;
                 continue;
@@ -110,7 +109,7 @@ public record QueryFailover(
         answer.remove("Query");
         answer.set("DNS", dns);
         answer.put("Failovers", failovers);
-        boolean pretty = wanted.has("pretty");
+        boolean pretty = wanted.pretty();
         return own.withBody(pretty ? Json.writePretty(answer) : Json.write(answer));
     }
 }

@@ -14,6 +14,7 @@ import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.rpc.StreamingBody;
@@ -98,7 +99,7 @@ public final class BlockingQueries implements AutoCloseable {
                 });
     }
 
-    /** See {@link ServerClient#read}. */
+    /** See {@link ServerClient#call}. */
     public ApiResponse read(ServerRequest request) throws InterruptedException {
         ReadPlan readPlan = plan(request);
         if (request.consistency() == Consistency.CONSISTENT) {
@@ -116,7 +117,7 @@ public final class BlockingQueries implements AutoCloseable {
      * retained while the read waits.
      */
     private ReadPlan plan(ServerRequest request) {
-        if (!request.has("filter")) {
+        if (!hasFilter(request)) {
             return features.apply(request);
         }
         ReadPlan validated =
@@ -133,17 +134,16 @@ public final class BlockingQueries implements AutoCloseable {
                 validated.cached());
     }
 
-    /** See {@link ServerClient#readNow}. */
+    /** See {@link ServerClient#tryQuery}. */
     public @Nullable ApiResponse readNow(ServerRequest request) {
-        boolean isKey =
-                request.method().equals("GET /v1/kv/")
-                        && !request.has("recurse")
-                        && !request.has("keys");
+
         try {
-            if (request.minIndex() != 0
+            if (request.route().kind() != RpcRoute.Kind.QUERY
+                    || request.minIndex() != 0
                     || request.consistency() == Consistency.CONSISTENT
                     || !mayAnswer(request)
-                    || !isKey && !wasShort(request, access.caller(store.current(), request))) {
+                    || !ServerRoute.queryOptions(request).isCheap(request)
+                            && !wasShort(request, access.caller(store.current(), request))) {
                 return null;
             }
             ApiResponse reply =
@@ -160,7 +160,11 @@ public final class BlockingQueries implements AutoCloseable {
 
     /** Whether the last answer was short, whatever its index. */
     private boolean wasShort(ServerRequest request, Authorizer caller) {
-        return !request.has("filter") && cache.isShort(request, caller.rules());
+        return !hasFilter(request) && cache.isShort(request, caller.rules());
+    }
+
+    private static boolean hasFilter(ServerRequest request) {
+        return request.params().containsKey("filter");
     }
 
     /** Waits until a quorum has confirmed that this server leads. */
@@ -287,7 +291,11 @@ public final class BlockingQueries implements AutoCloseable {
             }
             throw e;
         } catch (RuntimeException e) {
-            log.error("answering failed: method={} name={}", request.method(), request.name(), e);
+            log.error(
+                    "answering failed: method={} name={}",
+                    request.route().name(),
+                    request.name(),
+                    e);
             throw new ApiException(ApiException.Kind.INTERNAL, e.toString(), e);
         }
     }

@@ -1,114 +1,127 @@
 package registry.server.rpc;
 
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
+import java.util.stream.Collectors;
 import registry.api.ApiException;
 import registry.rpc.ApiResponse;
 import registry.rpc.RequestLimits;
-import registry.rpc.RouteFlag;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.server.acl.policy.Authorizer;
 import registry.server.state.State;
 
-/** What a server answers: the functions of its endpoints, by the {@link ServerRoute#name}. */
+/**
+ * The routes of one server, each bound to the endpoint instance that handles it. All routes are
+ * added during startup; after that, the registry is safe to use from any thread.
+ */
 public final class EndpointRegistry {
-    private final Map<String, Handler<?>> all = new HashMap<>();
+    private final Map<RpcRoute, Binding<?>> bindings = new HashMap<>();
     private final RequestLimits limits;
 
     public EndpointRegistry(RequestLimits limits) {
         this.limits = limits;
     }
 
-    private record Handler<E>(ServerRoute<E> route, E endpoint) {
-        ApiResponse write(State state, Authorizer caller, ServerRequest request)
+    private record Binding<E>(ServerRoute<E> route, E endpoint) {
+        ApiResponse handle(State state, Authorizer caller, ServerRequest request)
                 throws InterruptedException {
-            ServerRoute.Write<E> write = route.write();
-            if (write == null) {
-                throw unknown(request);
-            }
-            return write.answer(endpoint, state, caller, request);
-        }
-
-        private ServerRoute.Read<E> reading(ServerRequest request) {
-            ServerRoute.Read<E> read = route.read();
-            if (read == null) {
-                throw unknown(request);
-            }
-            return read;
+            return route.handler().handle(endpoint, state, caller, request);
         }
 
         ReadPlan plan(ServerRequest request) {
-            return reading(request).plan().apply(endpoint, request);
+            return route.asQuery().planner().apply(endpoint, request);
         }
 
         void check(State state, Authorizer caller, ServerRequest request) {
-            reading(request).check().check(endpoint, state, caller, request);
+            route.asQuery().check().check(endpoint, state, caller, request);
         }
     }
 
     public <E> EndpointRegistry add(List<ServerRoute<E>> routes, E endpoint) {
-        routes.forEach(route -> all.put(route.name(), new Handler<>(route, endpoint)));
+        routes.forEach(route -> bindings.put(route, new Binding<>(route, endpoint)));
         return this;
     }
 
+    /** Returns the names of all routes. */
     public Set<String> names() {
-        return all.keySet();
+        return bindings.keySet().stream().map(RpcRoute::name).collect(Collectors.toSet());
     }
 
     /** Returns all routes, sorted by name. */
     public List<ServerRoute<?>> routes() {
-        return new TreeMap<>(all).values().stream().<ServerRoute<?>>map(Handler::route).toList();
-    }
-
-    private Handler<?> of(ServerRequest request) {
-        Handler<?> handler = all.get(request.method());
-        if (handler == null) {
-            throw unknown(request);
-        }
-        return handler;
-    }
-
-    /** Returns the handler of a request that is within the {@link RequestLimits}. */
-    private Handler<?> admit(ServerRequest request) {
-        RequestLimits.checkEnvelope(request);
-        Handler<?> handler = of(request);
-        ServerRoute<?> route = handler.route();
-        // An agent generates the bodies of internal routes. The RPC frame size limits them.
-        if (route.isPublic() && request.body().length > limits.maxBodyBytes(route.traits())) {
-            throw limits.bodyTooLarge(route.traits(), request.body().length);
-        }
-        return handler;
-    }
-
-    private static ApiException unknown(ServerRequest request) {
-        return ApiException.badRequest("rpc: can't find method " + request.method());
+        return bindings.values().stream()
+                .<ServerRoute<?>>map(Binding::route)
+                .sorted(Comparator.comparing(RpcRoute::name))
+                .toList();
     }
 
     /**
-     * @param state the caller's rights are checked with
-     * @throws ApiException BAD_REQUEST for a method without a handler, FORBIDDEN when the caller
-     *     lacks a right, else the handler's
+     * Runs the handler of a write or a leader query.
+     *
+     * @throws ApiException BAD_REQUEST if the route is unknown, FORBIDDEN if the caller lacks a
+     *     permission, or the handler's error
      */
-    public ApiResponse write(State state, Authorizer caller, ServerRequest request)
+    public ApiResponse handle(State state, Authorizer caller, ServerRequest request)
             throws InterruptedException {
-        return admit(request).write(state, caller, request);
+        return admit(request).handle(state, caller, request);
     }
 
-    public ReadPlan read(ServerRequest request) {
+    /**
+     * Validates a query and returns its plan.
+     *
+     * @throws ApiException BAD_REQUEST if the route is unknown or the query is invalid
+     */
+    public ReadPlan plan(ServerRequest request) {
         return admit(request).plan(request);
     }
 
     /**
-     * @throws ApiException FORBIDDEN when the caller lacks a right
+     * Runs the ACL check of a query.
+     *
+     * @throws ApiException FORBIDDEN if the caller lacks a permission
      */
     public void check(State state, Authorizer caller, ServerRequest request) {
-        of(request).check(state, caller, request);
+        binding(request).check(state, caller, request);
     }
 
-    public boolean is(RouteFlag trait, ServerRequest request) {
-        return of(request).route().traits().contains(trait);
+    private Binding<?> binding(ServerRequest request) {
+        Binding<?> binding = bindings.get(request.route());
+        if (binding == null) {
+            throw ApiException.badRequest("rpc: can't find method " + request.route().name());
+        }
+        return binding;
+    }
+
+    /** Returns the binding for a request after checking the {@link RequestLimits}. */
+    private Binding<?> admit(ServerRequest request) {
+        RequestLimits.checkEnvelope(request);
+        Binding<?> binding = binding(request);
+        RpcRoute route = request.route();
+        // An agent generates the bodies of internal routes. The RPC frame size limits them.
+        if (route.isPublic() && request.body().length > limits.maxBodyBytes(route.flags())) {
+            throw limits.bodyTooLarge(route.flags(), request.body().length);
+        }
+        if (request.isWrite()) {
+            rejectUnknownParams(request);
+        }
+        return binding;
+    }
+
+    /**
+     * Rejects a write with a parameter that only a newer agent knows. Ignoring the parameter would
+     * acknowledge a different write than the client requested.
+     */
+    private static void rejectUnknownParams(ServerRequest request) {
+        for (String param : request.params().keySet()) {
+            if (!request.route().accepts(param)) {
+                throw ApiException.badRequest(
+                        "The leader does not support the parameter \"%s\" of %s: upgrade all servers first",
+                        param, request.route().name());
+            }
+        }
     }
 }

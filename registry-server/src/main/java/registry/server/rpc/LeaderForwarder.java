@@ -16,6 +16,7 @@ import registry.rpc.Datacenters;
 import registry.rpc.Freshness;
 import registry.rpc.RemoteServer;
 import registry.rpc.RetryingServerClient;
+import registry.rpc.RpcRoute;
 import registry.rpc.RpcTarget;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -46,6 +47,7 @@ public final class LeaderForwarder extends RetryingServerClient {
     private final Protocol protocol;
     private final String nodeId;
     private final Datacenters datacenters;
+    private final RpcRoute.Lookup routes;
     private final RpcTarget here;
 
     /** The other voters and the leader, by RPC address. */
@@ -94,14 +96,16 @@ public final class LeaderForwarder extends RetryingServerClient {
      * @param local the server of this process
      * @param transport connects to the other servers
      * @param address this server's own address, as {@code local} reports it when it leads
-     * @param datacenters the others
+     * @param datacenters the other datacenters
+     * @param routes resolves the route names in incoming requests
      */
     public LeaderForwarder(
             ServerClient local,
             Transport transport,
             String nodeId,
             String address,
-            Datacenters datacenters) {
+            Datacenters datacenters,
+            RpcRoute.Lookup routes) {
         this.local = local;
         this.transport = transport;
         this.self = address;
@@ -109,6 +113,7 @@ public final class LeaderForwarder extends RetryingServerClient {
         this.protocol = RpcServer.clientProtocol(nodeId, connection -> {});
         this.nodeId = nodeId;
         this.datacenters = datacenters;
+        this.routes = routes;
         start();
     }
 
@@ -182,7 +187,7 @@ public final class LeaderForwarder extends RetryingServerClient {
 
     /** For the agents and servers of this datacenter. */
     public Protocol service() {
-        return new RpcServer(local, this, () -> null, datacenters).service(nodeId);
+        return new RpcServer(local, this, () -> null, datacenters, routes).service(nodeId);
     }
 
     /**
@@ -191,12 +196,15 @@ public final class LeaderForwarder extends RetryingServerClient {
      * @param self this server as they show it
      */
     public Protocol farService(String datacenter, Supplier<Member> self) {
-        return new RpcServer(local, this, self::get, Datacenters.NONE).farService(datacenter);
+        return new RpcServer(local, this, self::get, Datacenters.NONE, routes)
+                .farService(datacenter);
     }
 
     @Override
-    public @Nullable ApiResponse readNow(ServerRequest request) {
-        return request.datacenter().isEmpty() && substitute == null ? local.readNow(request) : null;
+    public @Nullable ApiResponse tryQuery(ServerRequest request) {
+        return request.datacenter().isEmpty() && substitute == null
+                ? local.tryQuery(request)
+                : null;
     }
 
     @Override
@@ -252,15 +260,15 @@ public final class LeaderForwarder extends RetryingServerClient {
     }
 
     @Override
-    public ApiResponse read(ServerRequest request, int holdMillis) throws InterruptedException {
+    public ApiResponse call(ServerRequest request, int holdMillis) throws InterruptedException {
         if (!request.datacenter().isEmpty()) {
             RetryingServerClient there = datacenters.in(request.datacenter());
-            return there.read(request.in(""), holdMillis);
+            return there.call(request.in(""), holdMillis);
         }
         // Who waits for no leader may have sent it on because none is heard: it is not sent back.
         return holdMillis == 0 && local.leader().isEmpty()
-                ? local.read(request)
-                : super.read(request, holdMillis);
+                ? local.call(request)
+                : super.call(request, holdMillis);
     }
 
     @Override

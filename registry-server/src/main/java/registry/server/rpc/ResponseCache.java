@@ -5,6 +5,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import registry.common.util.BoundedCache;
 import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.rpc.StreamingBody;
 import registry.server.acl.policy.CompiledPolicy;
@@ -15,7 +17,7 @@ import registry.server.acl.policy.CompiledPolicy;
  */
 public final class ResponseCache {
     private record Key(
-            String method, String name, Map<String, List<String>> params, CompiledPolicy rules) {}
+            RpcRoute route, String name, Map<String, List<String>> params, CompiledPolicy rules) {}
 
     private record Entry(long index, ApiResponse answer) {}
 
@@ -43,7 +45,8 @@ public final class ResponseCache {
 
     void put(ServerRequest request, CompiledPolicy rules, long index, ApiResponse answer) {
         long bytes = request.heapBytes() + answer.body().length;
-        if (bytes <= maxEntryBytes) {
+        // The body is not part of the key, so a query with a body is never cached.
+        if (bytes <= maxEntryBytes && !request.route().has(RouteFlag.QUERY_BODY)) {
             ApiResponse cached = answer.content() == null ? answer : answer.withContent(LARGE);
             entries.put(key(request, rules), new Entry(index, cached), bytes);
         }
@@ -62,6 +65,6 @@ public final class ResponseCache {
     }
 
     private static Key key(ServerRequest request, CompiledPolicy rules) {
-        return new Key(request.method(), request.name(), request.params(), rules);
+        return new Key(request.route(), request.name(), request.params(), rules);
     }
 }

@@ -23,6 +23,7 @@ import registry.rpc.Datacenters;
 import registry.rpc.RemoteServer;
 import registry.rpc.RetryingServerClient;
 import registry.rpc.RpcCodec;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.rpc.StreamingBody;
@@ -59,6 +60,7 @@ public final class RpcServer implements PeerConnection.Handler {
     private final RetryingServerClient router;
     private final Supplier<@Nullable Member> self;
     private final Datacenters datacenters;
+    private final RpcRoute.Lookup routes;
     private final Semaphore calls = new Semaphore(MAX_CALLS);
 
     /** Those that are not answered at once, by the caller's numbers for them. */
@@ -74,9 +76,11 @@ public final class RpcServer implements PeerConnection.Handler {
             ServerClient local,
             RetryingServerClient router,
             Supplier<@Nullable Member> self,
-            Datacenters datacenters) {
+            Datacenters datacenters,
+            RpcRoute.Lookup routes) {
         this.self = self;
         this.datacenters = datacenters;
+        this.routes = routes;
         this.local = local;
         this.router = router;
     }
@@ -176,7 +180,7 @@ public final class RpcServer implements PeerConnection.Handler {
                                                 local.freshness(),
                                                 datacenters.names(),
                                                 self.get())));
-                case RpcCodec.ASK -> ask(request, RpcCodec.RpcRequest.of(request.body()));
+                case RpcCodec.ASK -> ask(request, RpcCodec.RpcRequest.of(request.body(), routes));
                 default -> throw ApiException.badRequest("rpc: unknown type of request");
             }
         } catch (RpcCodec.MalformedFrameException | BufferUnderflowException e) {
@@ -231,7 +235,7 @@ public final class RpcServer implements PeerConnection.Handler {
                     try {
                         // The caller may have gone while this process was frozen.
                         if (request.connection().isOpen()) {
-                            request.reply(answer(wanted.method(), () -> apply(ask, wanted)));
+                            request.reply(answer(wanted.route().name(), () -> apply(ask, wanted)));
                         }
                     } finally {
                         calls.release();
@@ -245,7 +249,7 @@ public final class RpcServer implements PeerConnection.Handler {
         ServerRequest sent = ask.request();
         return ask.forwarded()
                 ? sent
-                : sent.askedBy(
+                : sent.withClient(
                         request.connection().host() + ReadThrottle.AGENT_SEPARATOR + sent.client());
     }
 
@@ -257,11 +261,11 @@ public final class RpcServer implements PeerConnection.Handler {
     /** What was sent on is answered here. */
     private ApiResponse reply(RpcCodec.RpcRequest ask, ServerRequest wanted)
             throws InterruptedException {
-        return ask.forwarded() ? local.read(wanted) : router.read(wanted, ask.patienceMillis());
+        return ask.forwarded() ? local.call(wanted) : router.call(wanted, ask.patienceMillis());
     }
 
     private void read(PeerConnection.Request request, RpcCodec.RpcRequest frame) {
-        ApiResponse now = (frame.forwarded() ? local : router).readNow(frame.request());
+        ApiResponse now = (frame.forwarded() ? local : router).tryQuery(frame.request());
         if (now != null && content(now, frame.request()) == null) {
             request.reply(RpcCodec.answer(now));
             return;
@@ -345,7 +349,7 @@ public final class RpcServer implements PeerConnection.Handler {
             // This thread goes on to write to a connection that others use too.
             Thread.interrupted();
             if (!reading.isCancelled()) {
-                request.reply(answer(wanted.method(), this::begin));
+                request.reply(answer(wanted.route().name(), this::begin));
             }
             writing.run();
             end();
@@ -370,7 +374,7 @@ public final class RpcServer implements PeerConnection.Handler {
         }
 
         byte[] piece() {
-            return answer(wanted.method(), () -> RpcCodec.piece(pieces.read()));
+            return answer(wanted.route().name(), () -> RpcCodec.piece(pieces.read()));
         }
 
         void drop() {

@@ -1,129 +1,257 @@
 package registry.server.rpc;
 
-import java.util.ArrayList;
+import java.util.Collections;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.server.acl.policy.Authorizer;
+import registry.server.acl.policy.CompiledPolicy;
 import registry.server.acl.policy.Permission;
 import registry.server.state.State;
 
 /**
- * What agents ask of a server, and the function of an endpoint that answers. Most are routes of the
- * HTTP API: every agent has all of them, and passes on what is asked.
+ * A route together with the endpoint method that handles it. Instances are immutable.
  *
- * @param <E> the endpoint
- * @param path of the URL; one without a slash at its beginning is for agents themselves, since no
- *     HTTP client can name it
- * @param params of the URL that it reads: others are not passed on
- * @param write null for a read
- * @param read null for a write
+ * <p>To add a route, create it with {@link #query}, {@link #leaderQuery} or {@link #write} and add
+ * it to the endpoint's {@code ROUTES}. Every agent then serves it over HTTP if its path starts with
+ * a slash. If Java code calls the route, also assign it to a public constant.
+ *
+ * <p>A route lists the query parameters that its handler reads. Reading any other parameter throws,
+ * because agents do not forward it.
+ *
+ * @param <E> the endpoint class
  */
-public record ServerRoute<E>(
-        String method,
-        String path,
-        Set<RouteFlag> traits,
-        List<String> params,
-        @Nullable Write<E> write,
-        @Nullable Read<E> read) {
-    /** A parameter that agents put in, whatever the URL has: the name of their node. */
-    public static final String AGENT = "_agent";
-
-    /** The same for the address of the client. */
-    public static final String ADDRESS = "_ip";
-
-    /** Answers a write, or refuses it by the rights of its caller. */
+public final class ServerRoute<E> implements RpcRoute {
+    /** Handles a write or a leader query, including its ACL check. */
     @FunctionalInterface
-    public interface Write<E> {
-        ApiResponse answer(E endpoint, State state, Authorizer caller, ServerRequest request)
+    public interface Handler<E> {
+        ApiResponse handle(E endpoint, State state, Authorizer caller, ServerRequest request)
                 throws InterruptedException;
     }
 
-    /** Refuses a read by the rights of its caller. Not asked while access control is off. */
+    /** The ACL check of a query. It is not called while ACLs are disabled. */
     @FunctionalInterface
     public interface Check<E> {
         /**
-         * @throws registry.api.ApiException FORBIDDEN when the caller lacks a right
+         * Checks the caller's permissions.
+         *
+         * @throws ApiException FORBIDDEN if the caller lacks a permission
          */
         void check(E endpoint, State state, Authorizer caller, ServerRequest request);
 
-        /** The same right for every request. */
-        static <E> Check<E> needs(Permission right) {
-            return (_, _, caller, _) -> caller.require(right);
+        /** Returns a check that requires the same permission for every request. */
+        static <E> Check<E> needs(Permission permission) {
+            return (_, _, caller, _) -> caller.require(permission);
+        }
+
+        /** Returns a check that allows every caller. */
+        static <E> Check<E> none() {
+            return (_, _, _, _) -> {};
         }
     }
 
-    record Read<E>(Check<E> check, BiFunction<E, ServerRequest, ReadPlan> plan) {}
+    /** Hooks for the few queries that deviate from the standard read path. */
+    public interface QueryOptions {
+        QueryOptions DEFAULT = new QueryOptions() {};
 
-    /** The routes of one endpoint. */
-    @SafeVarargs
-    public static <E> List<ServerRoute<E>> all(Set<RouteFlag> traits, ServerRoute<E>... routes) {
-        var all = new ArrayList<ServerRoute<E>>();
-        for (ServerRoute<E> route : routes) {
-            all.add(route.with(traits));
+        /**
+         * Returns whether the request is known in advance to be cheap enough for an I/O thread.
+         * Otherwise, it runs there only if its last response was small.
+         */
+        default boolean isCheap(ServerRequest request) {
+            return false;
         }
-        return List.copyOf(all);
+
+        /** Returns the secret of a token that replaces the caller's, or "" to keep the caller's. */
+        default String tokenOverride(State state, ServerRequest request) {
+            return "";
+        }
+
+        /**
+         * Returns whether to send {@code X-Consul-Results-Filtered-By-ACLs} to a caller with
+         * restricted permissions.
+         *
+         * @param rowsHidden whether ACLs hid any row that the query examined
+         */
+        default boolean reportsFiltered(
+                CompiledPolicy rules, ServerRequest request, boolean rowsHidden) {
+            return rowsHidden;
+        }
     }
 
-    /** A read whose answer holds the rows that the caller may see. */
-    public static <E> ServerRoute<E> read(
-            String path, BiFunction<E, ServerRequest, ReadPlan> plan, String... params) {
-        return read(path, (_, _, _, _) -> {}, plan, params);
+    /** The server side of a query. */
+    record Query<E>(
+            Check<E> check, BiFunction<E, ServerRequest, ReadPlan> planner, QueryOptions options) {}
+
+    private final Kind kind;
+    private final String method;
+    private final String path;
+    private final String name;
+    private final List<String> params;
+    private final Set<RouteFlag> flags;
+    private final String timerName;
+
+    /** Null for a query. */
+    private final @Nullable Handler<E> handler;
+
+    /** Null for a write or a leader query. */
+    private final @Nullable Query<E> query;
+
+    private ServerRoute(
+            Kind kind,
+            String method,
+            String path,
+            List<String> params,
+            Set<RouteFlag> flags,
+            String timerName,
+            @Nullable Handler<E> handler,
+            @Nullable Query<E> query) {
+        this.kind = kind;
+        this.method = method;
+        this.path = path;
+        this.name = path.startsWith("/") ? method.concat(" ").concat(path) : path;
+        this.params = params;
+        this.flags = flags;
+        this.timerName = timerName;
+        this.handler = handler;
+        this.query = query;
     }
 
-    /** The same for a read that needs a right. */
-    public static <E> ServerRoute<E> read(
+    /** Declares a query that any token may call. It sees only the rows that the token may read. */
+    public static <E> ServerRoute<E> query(
+            String path, BiFunction<E, ServerRequest, ReadPlan> planner, String... params) {
+        return query(path, Check.none(), planner, params);
+    }
+
+    /** Declares a query with an ACL check. It sees only the rows that the token may read. */
+    public static <E> ServerRoute<E> query(
             String path,
             Check<E> check,
-            BiFunction<E, ServerRequest, ReadPlan> plan,
+            BiFunction<E, ServerRequest, ReadPlan> planner,
             String... params) {
+        var query = new Query<>(check, planner, QueryOptions.DEFAULT);
         return new ServerRoute<>(
-                "GET",
-                path,
-                Set.of(RouteFlag.READ),
-                List.of(params),
-                null,
-                new Read<>(check, plan));
+                Kind.QUERY, "GET", path, List.of(params), Set.of(RouteFlag.READ), "", null, query);
     }
 
-    /** A read whose answer is made of all rows: its check alone protects them. */
-    public static <E> ServerRoute<E> whole(
+    /** Declares a query that sees all rows. Only its check and its planner protect them. */
+    public static <E> ServerRoute<E> unfilteredQuery(
             String path,
             Check<E> check,
-            BiFunction<E, ServerRequest, ReadPlan> plan,
+            BiFunction<E, ServerRequest, ReadPlan> planner,
             String... params) {
-        return read(path, check, plan, params).with(RouteFlag.WHOLE);
+        return query(path, check, planner, params).with(RouteFlag.UNFILTERED);
     }
 
-    /** A write, and what else the leader alone answers without being asked for an index. */
+    /** Declares a {@linkplain Kind#LEADER_QUERY leader query}. It must not change any state. */
+    public static <E> ServerRoute<E> leaderQuery(
+            String method, String path, Handler<E> handler, String... params) {
+        return new ServerRoute<>(
+                Kind.LEADER_QUERY, method, path, List.of(params), Set.of(), "", handler, null);
+    }
+
+    /** Declares a {@linkplain Kind#WRITE write}. */
     public static <E> ServerRoute<E> write(
-            String method, String path, Write<E> handler, String... params) {
-        return new ServerRoute<>(method, path, Set.of(), List.of(params), handler, null);
+            String method, String path, Handler<E> handler, String... params) {
+        if (method.equals("GET")) {
+            throw new IllegalArgumentException(
+                    "GET " + path + " cannot be a write: declare it as a query or a leader query");
+        }
+        return new ServerRoute<>(
+                Kind.WRITE, method, path, List.of(params), Set.of(), "", handler, null);
     }
 
-    public ServerRoute<E> with(RouteFlag trait, RouteFlag... more) {
-        return with(EnumSet.of(trait, more));
+    /** Returns a copy with additional flags. */
+    public ServerRoute<E> with(RouteFlag flag, RouteFlag... more) {
+        var all = EnumSet.of(flag, more);
+        all.addAll(flags);
+        return new ServerRoute<>(
+                kind,
+                method,
+                path,
+                params,
+                Collections.unmodifiableSet(all),
+                timerName,
+                handler,
+                query);
     }
 
-    private ServerRoute<E> with(Set<RouteFlag> more) {
-        var all = EnumSet.noneOf(RouteFlag.class);
-        all.addAll(traits);
-        all.addAll(more);
-        return new ServerRoute<>(method, path, all, params, write, read);
+    /** Returns a copy of a query with the given options. */
+    public ServerRoute<E> with(QueryOptions options) {
+        var changed = new Query<>(asQuery().check(), asQuery().planner(), options);
+        return new ServerRoute<>(kind, method, path, params, flags, timerName, handler, changed);
     }
 
-    /** Whether HTTP clients can ask for it. */
-    public boolean isPublic() {
-        return path.startsWith("/");
+    /** Returns a copy of a write whose duration agents record in the given metric. */
+    public ServerRoute<E> timedAs(String metric) {
+        return new ServerRoute<>(kind, method, path, params, flags, metric, handler, query);
     }
 
-    /** What a {@link ServerRequest} calls it. */
+    /** Returns the options of a request's route, or the defaults if it is not a declared query. */
+    public static QueryOptions queryOptions(ServerRequest request) {
+        return request.route() instanceof ServerRoute<?> route && route.query != null
+                ? route.query.options()
+                : QueryOptions.DEFAULT;
+    }
+
+    Query<E> asQuery() {
+        if (query == null) {
+            throw new IllegalStateException(name + " is not a query");
+        }
+        return query;
+    }
+
+    Handler<E> handler() {
+        if (handler == null) {
+            throw new IllegalStateException(name + " is neither a write nor a leader query");
+        }
+        return handler;
+    }
+
+    @Override
     public String name() {
-        return isPublic() ? method + " " + path : path;
+        return name;
+    }
+
+    @Override
+    public Kind kind() {
+        return kind;
+    }
+
+    @Override
+    public String method() {
+        return method;
+    }
+
+    @Override
+    public String path() {
+        return path;
+    }
+
+    @Override
+    public Set<RouteFlag> flags() {
+        return flags;
+    }
+
+    @Override
+    public List<String> params() {
+        return params;
+    }
+
+    @Override
+    public String timerName() {
+        return timerName;
+    }
+
+    @Override
+    public String toString() {
+        return name;
     }
 }

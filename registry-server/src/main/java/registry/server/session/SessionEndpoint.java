@@ -4,7 +4,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -16,6 +15,7 @@ import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.GoDuration;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.server.acl.policy.Authorizer;
 import registry.server.acl.policy.CompiledPolicy;
@@ -35,21 +35,36 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     /** A session ends after so many TTLs: Consul's clients renew when one has passed. */
     public static final int GRACE_TTLS = 2;
 
-    public static final List<ServerRoute<SessionEndpoint>> ROUTES =
-            ServerRoute.all(
-                    Set.of(RouteFlag.NAMESPACED),
-                    ServerRoute.write(
+    public static final ServerRoute<SessionEndpoint> CREATE =
+            ServerRoute.write(
                             "PUT",
                             "/v1/session/create",
                             SessionEndpoint::create,
-                            ServerRoute.AGENT),
-                    ServerRoute.write("PUT", "/v1/session/destroy/", SessionEndpoint::destroy),
-                    ServerRoute.write("PUT", "/v1/session/renew/", SessionEndpoint::renew)
-                            .with(RouteFlag.FREQUENT),
-                    ServerRoute.read("/v1/session/info/", SessionEndpoint::info),
-                    ServerRoute.read("/v1/session/node/", SessionEndpoint::node)
-                            .with(RouteFlag.OF_NODE),
-                    ServerRoute.read("/v1/session/list", SessionEndpoint::list));
+                            RpcRoute.AGENT_PARAM)
+                    .with(RouteFlag.NAMESPACED)
+                    .timedAs("session.apply");
+
+    public static final ServerRoute<SessionEndpoint> DESTROY =
+            ServerRoute.write("PUT", "/v1/session/destroy/", SessionEndpoint::destroy)
+                    .with(RouteFlag.NAMESPACED)
+                    .timedAs("session.apply");
+
+    public static final ServerRoute<SessionEndpoint> RENEW =
+            ServerRoute.write("PUT", "/v1/session/renew/", SessionEndpoint::renew)
+                    .with(RouteFlag.NAMESPACED, RouteFlag.FREQUENT)
+                    .timedAs("session.renew");
+
+    public static final List<ServerRoute<SessionEndpoint>> ROUTES =
+            List.of(
+                    CREATE,
+                    DESTROY,
+                    RENEW,
+                    ServerRoute.query("/v1/session/info/", SessionEndpoint::info)
+                            .with(RouteFlag.NAMESPACED),
+                    ServerRoute.query("/v1/session/node/", SessionEndpoint::node)
+                            .with(RouteFlag.NAMESPACED, RouteFlag.OF_NODE),
+                    ServerRoute.query("/v1/session/list", SessionEndpoint::list)
+                            .with(RouteFlag.NAMESPACED));
 
     private static final Duration MAX_TTL = Duration.ofHours(24);
     private static final long DEFAULT_LOCK_DELAY = Duration.ofSeconds(15).toNanos();
@@ -62,7 +77,7 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     ApiResponse create(State state, Authorizer caller, ServerRequest request) {
         Session session =
                 RequestBodyDecoder.readOptional(
-                        request.body(), body -> session(body, request.first(ServerRoute.AGENT)));
+                        request.body(), body -> session(body, request.first(RpcRoute.AGENT_PARAM)));
         caller.require(rightOf(state, session), session.node());
         if (session.node().isEmpty()) {
             throw ApiException.refused("Must provide Node");

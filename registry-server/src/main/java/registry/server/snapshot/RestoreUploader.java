@@ -12,10 +12,6 @@ import registry.rpc.ServerClient;
 public final class RestoreUploader {
     private static final Logger log = LoggerFactory.getLogger(RestoreUploader.class);
 
-    static final String STAGE = "Snapshot.Stage";
-    static final String COMMIT = "Snapshot.Commit";
-    static final String DROP = "Snapshot.Drop";
-
     /** Bytes in a piece: as JSON in the log, with a third more, it is still below 1 MB. */
     private static final int PIECE_BYTES = 512 << 10;
 
@@ -41,9 +37,9 @@ public final class RestoreUploader {
                 if (piece.length == 0) {
                     break;
                 }
-                servers.write(STAGE, new RestoreOp.Stage(id, parts++, piece));
+                servers.write(SnapshotEndpoint.STAGE, new RestoreOp.Stage(id, parts++, piece));
             }
-            servers.write(COMMIT, new RestoreOp.Commit(id, parts));
+            servers.write(SnapshotEndpoint.COMMIT, new RestoreOp.Commit(id, parts));
             done = true;
         } finally {
             if (!done) {
@@ -59,7 +55,7 @@ public final class RestoreUploader {
      * @throws ApiException when the servers take none from this caller, or can't be reached
      */
     public void drop() {
-        servers.write(DROP, new RestoreOp.Drop(id));
+        servers.write(SnapshotEndpoint.DROP, new RestoreOp.Drop(id));
     }
 
     /** The leader would do it itself after a while. */

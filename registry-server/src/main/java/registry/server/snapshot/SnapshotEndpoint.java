@@ -1,7 +1,6 @@
 package registry.server.snapshot;
 
 import java.util.List;
-import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.compat.RequestBodyDecoder;
@@ -28,20 +27,27 @@ public record SnapshotEndpoint(
         String datacenter,
         String node) {
     private static final Logger log = LoggerFactory.getLogger(SnapshotEndpoint.class);
-    private static final String SAVE = "Snapshot.Save";
 
     /** An archive holds the secrets of all tokens. */
     private static final Permission ALL = Permission.write(Resource.ACL, "");
 
+    public static final ServerRoute<SnapshotEndpoint> SAVE =
+            ServerRoute.unfilteredQuery(
+                    "Snapshot.Save",
+                    ServerRoute.Check.needs(ALL),
+                    (endpoint, _) -> ReadPlan.now((state, _) -> endpoint.archive(state)));
+
+    public static final ServerRoute<SnapshotEndpoint> STAGE =
+            step("Snapshot.Stage", RestoreOp.Stage.class);
+
+    public static final ServerRoute<SnapshotEndpoint> COMMIT =
+            step("Snapshot.Commit", RestoreOp.Commit.class);
+
+    public static final ServerRoute<SnapshotEndpoint> DROP =
+            step("Snapshot.Drop", RestoreOp.Drop.class);
+
     public static final List<ServerRoute<SnapshotEndpoint>> ROUTES =
-            List.of(
-                    ServerRoute.whole(
-                            SAVE,
-                            ServerRoute.Check.needs(ALL),
-                            (endpoint, _) -> ReadPlan.now((state, _) -> endpoint.archive(state))),
-                    step(RestoreUploader.STAGE, RestoreOp.Stage.class),
-                    step(RestoreUploader.COMMIT, RestoreOp.Commit.class),
-                    step(RestoreUploader.DROP, RestoreOp.Drop.class));
+            List.of(SAVE, STAGE, COMMIT, DROP);
 
     /**
      * Asks for an archive with every write that was acknowledged before.
@@ -49,7 +55,7 @@ public record SnapshotEndpoint(
      * @param stale any server may answer with its own state, also without a leader
      */
     public static ServerRequest save(boolean stale) {
-        return ServerRequest.now(SAVE, "", Map.of())
+        return ServerRequest.of(SAVE)
                 .with(stale ? Consistency.STALE : Consistency.CONSISTENT)
                 .streamed(true);
     }

@@ -1,7 +1,5 @@
 package registry.server.txn;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,6 +15,7 @@ import registry.common.util.ByteArrays;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
 import registry.rpc.RequestLimits;
+import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
 import registry.server.acl.policy.Authorizer;
 import registry.server.catalog.RegistrationValidator;
@@ -39,11 +38,17 @@ public record TxnEndpoint(
         RegistrationValidator rules,
         RequestLimits limits,
         boolean listsKeys) {
-    public static final List<ServerRoute<TxnEndpoint>> ROUTES =
-            List.of(
-                    ServerRoute.write("PUT", ServerRequest.TXN_APPLY, TxnEndpoint::write),
-                    ServerRoute.whole(
-                            ServerRequest.TXN_READ, (_, _, _, _) -> {}, TxnEndpoint::plan));
+
+    /** Applies the {@link Txn} in the body, which must contain a write. */
+    public static final ServerRoute<TxnEndpoint> APPLY =
+            ServerRoute.write("PUT", "Txn.Apply", TxnEndpoint::write).timedAs("txn.apply");
+
+    /** Runs the read-only {@link Txn} in the body. */
+    public static final ServerRoute<TxnEndpoint> READ =
+            ServerRoute.unfilteredQuery("Txn.Read", ServerRoute.Check.none(), TxnEndpoint::plan)
+                    .with(RouteFlag.QUERY_BODY);
+
+    public static final List<ServerRoute<TxnEndpoint>> ROUTES = List.of(APPLY, READ);
 
     /** The most that a transaction may read which also writes, in bytes of values. */
     private static final long MAX_READ = 1 << 20;
@@ -55,19 +60,18 @@ public record TxnEndpoint(
         if (!wanted.writes()) {
             // Reads need no permission, so any client could otherwise append to the Raft log.
             throw ApiException.badRequest(
-                    "transaction has no write operations: send it as " + ServerRequest.TXN_READ);
+                    "transaction has no write operations: send it as " + READ.name());
         }
         TxnResult result = run(state, caller, wanted, txn -> apply(state, caller, request, txn));
         return ApiResponse.json(request, result).withStatus(statusOf(result));
     }
 
-    /** A transaction that only reads; the name of the request is the transaction as JSON. */
     private ReadPlan plan(ServerRequest request) {
-        byte[] steps = request.name().getBytes(UTF_8);
+
         boolean isStale = request.consistency() == Consistency.STALE;
         long contact = isStale ? consensus.lastContactMillis() : 0;
         return ReadPlan.now((state, caller) -> {
-            TxnResult result = run(state, caller, parse(steps), txn -> read(state, txn));
+            TxnResult result = run(state, caller, parse(request.body()), txn -> read(state, txn));
             return answer(request, result, contact);
         });
     }

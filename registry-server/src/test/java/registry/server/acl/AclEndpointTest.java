@@ -30,7 +30,6 @@ import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.api.ApiException;
 import registry.api.json.Json;
-import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
 import registry.server.TestServer;
 import registry.server.acl.policy.CompiledPolicy;
@@ -106,7 +105,7 @@ final class AclEndpointTest {
     }
 
     private CompiledPolicy rules(JsonNode token) {
-        String text = test.text(ServerRequest.ACL_GRANT, "", "token=" + secret(token));
+        String text = test.text(AclEndpoint.GRANT.name(), "", "token=" + secret(token));
         return Json.read(text.getBytes(UTF_8), ResolvedToken.class).rules();
     }
 
@@ -290,7 +289,7 @@ final class AclEndpointTest {
 
     private String grant(String secret) {
         try {
-            return test.text(ServerRequest.ACL_GRANT, "", "token=" + secret);
+            return test.text(AclEndpoint.GRANT.name(), "", "token=" + secret);
         } catch (CompletionException e) {
             throw (ApiException) e.getCause();
         }
@@ -312,8 +311,12 @@ final class AclEndpointTest {
                 .contains("hidden")
                 .doesNotContain("root", auditor);
         assertThat(test.text("GET /v1/acl/tokens", "", "token=root")).contains(auditor);
-        assertThatThrownBy(
-                        () -> test.get(ServerRequest.ACL_SOURCE, "", "known=0", "token=" + auditor))
+        assertThatThrownBy(() ->
+                        test.get(
+                                AclEndpoint.REPLICATION_SOURCE.name(),
+                                "",
+                                "known=0",
+                                "token=" + auditor))
                 .hasMessageContaining("lacks permission 'acl:write'");
         String create = "PUT /v1/acl/token";
         refused(

@@ -25,6 +25,7 @@ import registry.rpc.TokenContext;
 import registry.server.TestServer;
 import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
+import registry.server.kv.KvEndpoint;
 
 /** A datacenter that copies the tokens of another one. */
 final class AclReplicatorTest {
@@ -124,8 +125,8 @@ final class AclReplicatorTest {
     /** What a secret may do here, by the name of its token. */
     private boolean mayRead(String secret) {
         try {
-            var read = ServerRequest.now("GET /v1/kv/", "a", Map.of()).withToken(secret);
-            return !here.server.read(read).found();
+            var read = ServerRequest.of(KvEndpoint.GET, "a").withToken(secret);
+            return !here.server.call(read).found();
         } catch (ApiException refused) {
             assertThat(refused.kind()).isEqualTo(ApiException.Kind.FORBIDDEN);
             return false;

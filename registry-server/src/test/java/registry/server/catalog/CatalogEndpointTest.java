@@ -12,8 +12,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.ApiException;
 import registry.api.json.Json;
-import registry.server.TestServer;
 import registry.rpc.ServerRequest;
+import registry.server.TestServer;
 
 class CatalogEndpointTest {
     private static final String ID = "40e4a748-2192-161a-0510-9bf59fe950b5";
@@ -41,8 +41,8 @@ class CatalogEndpointTest {
     void whatCannotBeServedIsNamed(String member, String fault) {
         String body = "{'Node':'a','Address':'b'," + member + "}";
         var request =
-                ServerRequest.write(
-                        "PUT /v1/catalog/register", body.replace('\'', '"').getBytes(UTF_8));
+                ServerRequest.of(CatalogEndpoint.REGISTER)
+                        .withBody(body.replace('\'', '"').getBytes(UTF_8));
         assertThatThrownBy(() -> TestServer.write(test.server, request))
                 .hasMessage("Request decode failed: " + fault.replace('\'', '"'));
     }

@@ -23,6 +23,9 @@ import registry.rpc.WriteContext;
 import registry.server.TestServer;
 import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
+import registry.server.kv.KvEndpoint;
+import registry.server.session.SessionEndpoint;
+import registry.server.txn.TxnEndpoint;
 
 /** Sends a write to a server twice with the same request ID, in both orders of arrival. */
 class RetriedWritesTest {
@@ -52,7 +55,7 @@ class RetriedWritesTest {
             throws InterruptedException {
         try {
             ApiResponse answer =
-                    WriteContext.as(id, () -> test.server.read(request.withToken(token)));
+                    WriteContext.as(id, () -> test.server.call(request.withToken(token)));
             return answer.status() + " " + new String(answer.body(), UTF_8);
         } catch (ApiException e) {
             return e.kind() + " " + e.text();
@@ -60,8 +63,8 @@ class RetriedWritesTest {
     }
 
     private static ServerRequest txn(String operations) {
-        return ServerRequest.write(
-                ServerRequest.TXN_APPLY, ("{\"Ops\": [" + operations + "]}").getBytes(UTF_8));
+        return ServerRequest.of(TxnEndpoint.APPLY)
+                .withBody(("{\"Ops\": [" + operations + "]}").getBytes(UTF_8));
     }
 
     private static String set(String key) {
@@ -69,9 +72,7 @@ class RetriedWritesTest {
     }
 
     private boolean exists(String key) throws InterruptedException {
-        return test.server
-                        .read(ServerRequest.now("GET /v1/kv/", key, Map.of()).withToken("root"))
-                        .status()
+        return test.server.call(ServerRequest.of(KvEndpoint.GET, key).withToken("root")).status()
                 == 200;
     }
 
@@ -129,9 +130,8 @@ class RetriedWritesTest {
     @Test
     void writeThatTheStateMachineRejectedIsNotAppliedLater() throws Exception {
         ServerRequest create =
-                ServerRequest.write(
-                        "PUT /v1/session/create",
-                        "{\"Node\": \"later\", \"NodeChecks\": []}".getBytes(UTF_8));
+                ServerRequest.of(SessionEndpoint.CREATE)
+                        .withBody("{\"Node\": \"later\", \"NodeChecks\": []}".getBytes(UTF_8));
         String rejection = send(RETRY, "root", create);
         asRoot(() -> test.register("{\"Node\": \"later\", \"Address\": \"10.0.0.6\"}"));
 
@@ -192,8 +192,7 @@ class RetriedWritesTest {
                                                 "60s")))
                         .path("ID")
                         .asText();
-        ServerRequest renew =
-                ServerRequest.now("PUT /v1/session/renew/", id, Map.of()).with(new byte[0]);
+        ServerRequest renew = ServerRequest.of(SessionEndpoint.RENEW, id);
         String first = send(FIRST, "root", renew);
 
         assertThat(first).startsWith("200").contains(id);

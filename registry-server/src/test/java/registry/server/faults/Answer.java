@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
-import java.util.Map;
 import registry.api.json.Json;
 import registry.rpc.Consistency;
 import registry.rpc.ServerRequest;
+import registry.server.kv.KvEndpoint;
 
 /**
  * What a server said of a key.
@@ -20,8 +20,8 @@ record Answer(long modified, String value) {
 
     static Answer of(ServerIncarnation server, String key, Consistency consistency)
             throws IOException, InterruptedException {
-        var request = ServerRequest.now("GET /v1/kv/", key, Map.of()).with(consistency);
-        var reply = server.read(request);
+        var request = ServerRequest.of(KvEndpoint.GET, key).with(consistency);
+        var reply = server.call(request);
         if (!reply.found()) {
             return ABSENT;
         }

@@ -113,7 +113,7 @@ final class ServerIncarnation implements AutoCloseable {
         return consensus.readIndex();
     }
 
-    registry.rpc.ApiResponse read(ServerRequest request) throws InterruptedException {
+    registry.rpc.ApiResponse call(ServerRequest request) throws InterruptedException {
         return blockingReads.read(request);
     }
 

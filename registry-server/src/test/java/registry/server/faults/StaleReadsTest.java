@@ -21,12 +21,13 @@ import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
 import registry.rpc.ServerRequest;
 import registry.server.faults.FaultCluster.Node;
+import registry.server.kv.KvEndpoint;
 
 /** A stale read never understates the age of its data. */
 @Execution(ExecutionMode.CONCURRENT)
 class StaleReadsTest {
     private static final ServerRequest READ =
-            ServerRequest.now("GET /v1/kv/", "key", Map.of("raw", List.of("")))
+            ServerRequest.of(KvEndpoint.GET, "key", Map.of("raw", List.of("")))
                     .with(Consistency.STALE);
 
     @TempDir Path tmp;
@@ -48,7 +49,7 @@ class StaleReadsTest {
 
     private static ApiResponse read(Node node) {
         try {
-            return node.life().read(READ);
+            return node.life().call(READ);
         } catch (InterruptedException e) {
             throw new IllegalStateException(e);
         }

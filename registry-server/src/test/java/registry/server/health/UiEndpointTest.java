@@ -6,7 +6,6 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import registry.server.TestServer;
-import registry.rpc.ServerRequest;
 
 class UiEndpointTest {
     @AutoClose private final TestServer test = new TestServer();
@@ -88,7 +87,7 @@ class UiEndpointTest {
 
     @Test
     void rowsAreCounted() {
-        assertThat(test.text(ServerRequest.INTERNAL_COUNTS, ""))
+        assertThat(test.text(UiEndpoint.COUNTS.name(), ""))
                 .isEqualTo("{\"Nodes\":2,\"Services\":2,\"ServiceInstances\":3,\"KvEntries\":0}");
     }
 }

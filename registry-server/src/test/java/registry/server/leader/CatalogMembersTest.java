@@ -10,8 +10,8 @@ import java.util.UUID;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import registry.rpc.ServerRequest;
 import registry.server.TestServer;
+import registry.server.health.summary.HealthSummaryEndpoint;
 import registry.server.membership.MembershipView;
 
 /** Checks what the catalog and the health summary make of the members of another cluster. */
@@ -48,7 +48,7 @@ class CatalogMembersTest {
         await().untilAsserted(() -> assertThat(nodes()).contains("web"));
         assertThat(nodes()).doesNotContain("stray", "stray-client", "undecided");
         await().untilAsserted(() ->
-                assertThat(test.text(ServerRequest.HEALTH_SUMMARY, ""))
+                assertThat(test.text(HealthSummaryEndpoint.SUMMARY.name(), ""))
                         .startsWith("{\"State\":\"down\"")
                         .contains(
                                 "Two clusters",

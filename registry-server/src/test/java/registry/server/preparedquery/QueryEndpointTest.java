@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.AutoClose;
@@ -13,8 +12,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import registry.api.Session;
 import registry.api.json.Json;
-import registry.server.TestServer;
 import registry.rpc.ServerRequest;
+import registry.server.TestRoutes;
+import registry.server.TestServer;
 
 class QueryEndpointTest {
     @AutoClose private final TestServer test = new TestServer();
@@ -41,7 +41,8 @@ class QueryEndpointTest {
 
     private String apply(String method, String id, String json) {
         return TestServer.write(
-                test.server, ServerRequest.now(method, id, Map.of()).with(json.getBytes(UTF_8)));
+                test.server,
+                ServerRequest.of(TestRoutes.named(method), id).withBody(json.getBytes(UTF_8)));
     }
 
     private String create(String json) {
@@ -55,7 +56,7 @@ class QueryEndpointTest {
     }
 
     private List<String> run(String name, String... params) {
-        return Json.tree(test.get(ServerRequest.QUERY_EXECUTE, name, params).body())
+        return Json.tree(test.get(QueryEndpoint.EXECUTE.name(), name, params).body())
                 .path("Nodes")
                 .findValuesAsText("Address")
                 .stream()

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -44,7 +43,7 @@ class QueryFailoverTest {
 
     private static final class Away implements ServerClient {
         @Override
-        public ApiResponse read(ServerRequest request) {
+        public ApiResponse call(ServerRequest request) {
             throw new ApiException(ApiException.Kind.UNREACHABLE, "away");
         }
     }
@@ -59,10 +58,9 @@ class QueryFailoverTest {
                 {"Name":"q","Service":{"Service":"web","Tags":["a"],"Failover":%s},"DNS":{"TTL":"7s"}}\
                 """
                         .formatted(failover);
-        here.server.read(
-                ServerRequest.now("POST /v1/query", "", Map.of()).with(query.getBytes(UTF_8)));
-        ServerRequest execution = ServerRequest.now(ServerRequest.QUERY_EXECUTE, "q", Map.of());
-        return Json.tree(server.read(execution).body());
+        here.server.call(ServerRequest.of(QueryEndpoint.CREATE).withBody(query.getBytes(UTF_8)));
+        ServerRequest execution = ServerRequest.of(QueryEndpoint.EXECUTE, "q");
+        return Json.tree(server.call(execution).body());
     }
 
     @ParameterizedTest

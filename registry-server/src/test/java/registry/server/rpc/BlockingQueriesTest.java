@@ -1,5 +1,6 @@
 package registry.server.rpc;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -15,16 +16,20 @@ import org.junit.jupiter.api.Test;
 import registry.common.os.HeapMonitor;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.server.TestServer;
 import registry.server.fsm.Fsm;
+import registry.server.preparedquery.QueryEndpoint;
 import registry.server.raft.LocalConsensus;
 import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
+import registry.server.txn.TxnEndpoint;
 
 class BlockingQueriesTest {
+    private static final RpcRoute ROUTE = new RpcRoute.Unknown("Test.Read", RpcRoute.Kind.QUERY);
     private static final ServerRequest BLOCKED =
-            ServerRequest.now("Test.Read", "", Map.of()).waiting(7, Duration.ofMinutes(5));
+            ServerRequest.of(ROUTE).waiting(7, Duration.ofMinutes(5));
 
     private final StateStore store = new StateStore(new StateWatches(BlockingQueries::wake));
 
@@ -77,7 +82,7 @@ class BlockingQueriesTest {
                     "POST /v1/query", "", Map.of("Name", "q", "Service", Map.of("Service", "web")));
             test.consensus.depose();
             test.consensus.setLastContactMillis(5_000);
-            ServerRequest execute = ServerRequest.now(ServerRequest.QUERY_EXECUTE, "q", Map.of());
+            ServerRequest execute = ServerRequest.of(QueryEndpoint.EXECUTE, "q");
 
             ApiResponse reply = test.ask(execute.with(Consistency.STALE)).join();
 
@@ -93,10 +98,10 @@ class BlockingQueriesTest {
         try (var test = new TestServer()) {
             test.put("a", "x".repeat(200_000));
             var streamed =
-                    ServerRequest.now(
-                                    ServerRequest.TXN_READ,
-                                    "{\"Ops\":[{\"KV\":{\"Verb\":\"get\",\"Key\":\"a\"}}]}",
-                                    Map.of())
+                    ServerRequest.of(TxnEndpoint.READ)
+                            .withBody(
+                                    "{\"Ops\":[{\"KV\":{\"Verb\":\"get\",\"Key\":\"a\"}}]}"
+                                            .getBytes(UTF_8))
                             .streamed(true);
             ApiResponse reply = test.ask(streamed).join();
             assertThat(reply.content()).isNotNull();
@@ -116,7 +121,7 @@ class BlockingQueriesTest {
                 var threads = Executors.newVirtualThreadPerTaskExecutor()) {
             for (int n = 0; n < cpus; n++) {
                 String name = "slow" + n;
-                threads.submit(() -> slow.read(ServerRequest.now("Test.Read", name, Map.of())));
+                threads.submit(() -> slow.read(ServerRequest.of(ROUTE, name)));
             }
             try {
                 assertThat(threads.submit(() -> "x")).succeedsWithin(Duration.ofMinutes(1));
@@ -135,9 +140,7 @@ class BlockingQueriesTest {
             var started = new AtomicInteger();
             int clients = Runtime.getRuntime().availableProcessors();
             for (int n = 0; n < clients; n++) {
-                var read =
-                        ServerRequest.now("Test.Read", "slow", Map.of())
-                                .askedBy("agent" + n + " 10.0.0.1");
+                var read = ServerRequest.of(ROUTE, "slow").withClient("agent" + n + " 10.0.0.1");
                 threads.submit(() -> {
                     started.incrementAndGet();
                     return slow.read(read);

@@ -37,6 +37,7 @@ import registry.rpc.Datacenters;
 import registry.rpc.RemoteServer;
 import registry.rpc.RequestId;
 import registry.rpc.RetryState;
+import registry.rpc.RpcRoute;
 import registry.rpc.RpcTarget;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -46,9 +47,13 @@ import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
 import registry.rpc.transport.Transport;
 import registry.rpc.transport.TransportTls;
+import registry.server.ServerRoutes;
+import registry.server.TestRoutes;
 import registry.server.TestServer;
 import registry.server.acl.policy.DefaultPolicy;
+import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
+import registry.server.kv.KvEndpoint;
 
 /** One server that leads, one that only knows who does, and an asker, over real links. */
 class LeaderForwarderTest {
@@ -66,7 +71,7 @@ class LeaderForwarderTest {
         volatile List<String> peers = List.of("127.0.0.1:1", "127.0.0.1:2");
 
         @Override
-        public ApiResponse read(ServerRequest request) {
+        public ApiResponse call(ServerRequest request) {
             if (request.consistency() == Consistency.STALE) {
                 return ApiResponse.json("[1]".getBytes(UTF_8))
                         .with(new ApiResponse.QueryMeta(true, 7, true, 42));
@@ -96,7 +101,12 @@ class LeaderForwarderTest {
         sentOn =
                 own(
                         new LeaderForwarder(
-                                follower, followerHub, "n2", "127.0.0.1:1", Datacenters.NONE));
+                                follower,
+                                followerHub,
+                                "n2",
+                                "127.0.0.1:1",
+                                Datacenters.NONE,
+                                ServerRoutes::find));
         followerHub.serve(sentOn.service());
         followerAddress = followerHub.listen(new InetSocketAddress("127.0.0.1", 0));
         follower.leader = leads;
@@ -105,7 +115,13 @@ class LeaderForwarderTest {
     private String serve(ServerClient local, Transport transport, String id) throws IOException {
         // The server calls itself by a name of its own, so the address is told by hand.
         transport.serve(
-                own(new LeaderForwarder(local, transport, id, "127.0.0.1:8300", Datacenters.NONE))
+                own(new LeaderForwarder(
+                                local,
+                                transport,
+                                id,
+                                "127.0.0.1:8300",
+                                Datacenters.NONE,
+                                ServerRoutes::find))
                         .service());
         InetSocketAddress at = transport.listen(new InetSocketAddress("127.0.0.1", 0));
         return "127.0.0.1:" + at.getPort();
@@ -136,7 +152,7 @@ class LeaderForwarderTest {
     }
 
     private static ServerRequest get(String key, long index, Consistency consistency) {
-        return ServerRequest.now("GET /v1/kv/", key, Map.of())
+        return ServerRequest.of(KvEndpoint.GET, key)
                 .with(consistency)
                 .waiting(index, Duration.ofMinutes(5));
     }
@@ -210,15 +226,15 @@ class LeaderForwarderTest {
     @Test
     void whatOnlyTheLeaderMayDoIsSentOnToIt() throws InterruptedException {
         assertThat(write(sentOn, set("a", "1"))).isTrue();
-        assertThat(sentOn.read(get("a", 0, Consistency.DEFAULT)))
+        assertThat(sentOn.call(get("a", 0, Consistency.DEFAULT)))
                 .usingRecursiveComparison()
                 .isEqualTo(reply(leader.ask(get("a", 0, Consistency.DEFAULT))));
-        assertThat(sentOn.read(get("a", 0, Consistency.CONSISTENT)).found()).isTrue();
+        assertThat(sentOn.call(get("a", 0, Consistency.CONSISTENT)).found()).isTrue();
     }
 
     @Test
     void staleIsAnsweredHereWithItsAge() throws InterruptedException {
-        ApiResponse stale = sentOn.read(get("a", 0, Consistency.STALE));
+        ApiResponse stale = sentOn.call(get("a", 0, Consistency.STALE));
         assertThat(stale.lastContactMillis()).isEqualTo(42);
         assertThat(stale.known().filtered()).isTrue();
         assertThat(stale.index()).isEqualTo(7);
@@ -305,7 +321,13 @@ class LeaderForwarderTest {
                             assertThat(over.text()).isEqualTo(direct.text());
                         });
         assertThatThrownBy(() ->
-                        overLink().ask(ServerRequest.write("No.Such", new byte[0]), within(0)))
+                        overLink()
+                                .ask(
+                                        ServerRequest.of(
+                                                        new RpcRoute.Unknown(
+                                                                "No.Such", RpcRoute.Kind.WRITE))
+                                                .withBody(new byte[0]),
+                                        within(0)))
                 .hasMessage("rpc: can't find method No.Such");
     }
 
@@ -325,7 +347,7 @@ class LeaderForwarderTest {
                 Json.tree(strict.get("GET /v1/acl/token/self", "", "token=root").body())
                         .path("AccessorID")
                         .asText();
-        var delete = ServerRequest.now("DELETE /v1/acl/token/", own, Map.of()).with(new byte[0]);
+        var delete = ServerRequest.of(TestRoutes.named("DELETE /v1/acl/token/"), own);
         assertThatThrownBy(() -> server.ask(delete.withToken("root"), within(1000)))
                 .hasMessage("Deletion of the request's authorization token is not permitted");
         assertThatThrownBy(() -> write(server, set("a", "2"), 1000))
@@ -351,9 +373,16 @@ class LeaderForwarderTest {
         cutOff.peers = List.of("127.0.0.1:3", "127.0.0.1:" + followerAddress.getPort());
         Transport transport = own(new Transport(() -> "", null));
         var server =
-                own(new LeaderForwarder(cutOff, transport, "n3", "127.0.0.1:3", Datacenters.NONE));
+                own(
+                        new LeaderForwarder(
+                                cutOff,
+                                transport,
+                                "n3",
+                                "127.0.0.1:3",
+                                Datacenters.NONE,
+                                ServerRoutes::find));
         assertThat(write(server, set("a", "1"))).isTrue();
-        assertThat(server.read(get("a", 0, Consistency.DEFAULT)).found()).isTrue();
+        assertThat(server.call(get("a", 0, Consistency.DEFAULT)).found()).isTrue();
     }
 
     @Test
@@ -364,10 +393,17 @@ class LeaderForwarderTest {
                 List.of("127.0.0.1:2", "127.0.0.1:3", "127.0.0.1:" + followerAddress.getPort());
         Transport transport = own(new Transport(() -> "", null));
         var server =
-                own(new LeaderForwarder(blocked, transport, "n3", "127.0.0.1:3", Datacenters.NONE));
+                own(
+                        new LeaderForwarder(
+                                blocked,
+                                transport,
+                                "n3",
+                                "127.0.0.1:3",
+                                Datacenters.NONE,
+                                ServerRoutes::find));
 
         assertThat(write(server, set("a", "1"))).isTrue();
-        assertThat(server.read(get("a", 0, Consistency.DEFAULT)).found()).isTrue();
+        assertThat(server.call(get("a", 0, Consistency.DEFAULT)).found()).isTrue();
     }
 
     @Test
@@ -391,21 +427,28 @@ class LeaderForwarderTest {
                 };
         Transport transport = own(new Transport(() -> "", null));
         var server =
-                own(new LeaderForwarder(local, transport, "n3", "127.0.0.1:3", Datacenters.NONE));
+                own(
+                        new LeaderForwarder(
+                                local,
+                                transport,
+                                "n3",
+                                "127.0.0.1:3",
+                                Datacenters.NONE,
+                                ServerRoutes::find));
         ServerRequest stale = get("a", 0, Consistency.STALE);
-        long oldIndex = server.read(stale).index();
+        long oldIndex = server.call(stale).index();
         var blocked =
-                new TestServer.Pending(() -> server.read(get("a", oldIndex, Consistency.STALE)));
+                new TestServer.Pending(() -> server.call(get("a", oldIndex, Consistency.STALE)));
         assertThat(blocked).isNotDone();
 
         lagging.consensus.setLastContactMillis(60_000);
 
         assertThat(reply(blocked).index()).isEqualTo(modified("a"));
-        assertThat(server.readNow(stale)).isNull();
-        assertThat(server.read(stale).index()).isEqualTo(modified("a"));
+        assertThat(server.tryQuery(stale)).isNull();
+        assertThat(server.call(stale).index()).isEqualTo(modified("a"));
 
         lagging.consensus.setLastContactMillis(0);
-        await().until(() -> server.read(stale).index() == oldIndex);
+        await().until(() -> server.call(stale).index() == oldIndex);
     }
 
     @Test
@@ -444,8 +487,8 @@ class LeaderForwarderTest {
         final AtomicInteger calls = new AtomicInteger();
 
         @Override
-        public ApiResponse read(ServerRequest request) throws InterruptedException {
-            ApiResponse answer = leader.server.read(request);
+        public ApiResponse call(ServerRequest request) throws InterruptedException {
+            ApiResponse answer = leader.server.call(request);
             if (request.isWrite() && calls.incrementAndGet() % 2 == 1) {
                 throw new ApiException(ApiException.Kind.UNKNOWN, "the leader changed");
             }
@@ -539,17 +582,17 @@ class LeaderForwarderTest {
 
     @Test
     void largeForwardedRequestWaitsOnlyForItsOwnClient() throws InterruptedException {
-        ServerRequest small = ServerRequest.now("GET /v1/catalog/service/", "web", Map.of());
+        ServerRequest small = ServerRequest.of(CatalogEndpoint.SERVICE, "web");
         ServerRequest large =
-                ServerRequest.now(
-                        "GET /v1/catalog/service/",
+                ServerRequest.of(
+                        CatalogEndpoint.SERVICE,
                         "web",
                         Map.of("tag", Collections.nCopies(200, "some-tag")));
-        assertThat(sentOn.read(small).status()).isEqualTo(200);
+        assertThat(sentOn.call(small).status()).isEqualTo(200);
         try (var _ = ClientQuota.FORWARDED_REQUESTS.take("flooder", Long.MAX_VALUE)) {
-            var delayed = new TestServer.Pending(() -> sentOn.read(large.askedBy("flooder")));
-            assertThat(sentOn.read(large.askedBy("other")).status()).isEqualTo(200);
-            assertThat(sentOn.read(small.askedBy("flooder")).status()).isEqualTo(200);
+            var delayed = new TestServer.Pending(() -> sentOn.call(large.withClient("flooder")));
+            assertThat(sentOn.call(large.withClient("other")).status()).isEqualTo(200);
+            assertThat(sentOn.call(small.withClient("flooder")).status()).isEqualTo(200);
             assertThatThrownBy(delayed::join).hasMessageContaining("Too many large requests");
         }
     }

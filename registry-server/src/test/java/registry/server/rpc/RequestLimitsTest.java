@@ -39,8 +39,10 @@ import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
 import registry.rpc.transport.PeerDialer;
 import registry.rpc.transport.Transport;
+import registry.server.ServerRoutes;
 import registry.server.TestServer;
 import registry.server.acl.policy.DefaultPolicy;
+import registry.server.catalog.CatalogEndpoint;
 import registry.server.catalog.CatalogOp;
 import registry.server.catalog.CatalogTable;
 import registry.server.config.AclConfig;
@@ -52,6 +54,7 @@ import registry.server.snapshot.SnapshotEndpoint;
 import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
+import registry.server.txn.TxnEndpoint;
 
 /** Sends requests straight to the RPC port, as a peer that skips the agent's validation would. */
 class RequestLimitsTest {
@@ -66,7 +69,12 @@ class RequestLimitsTest {
     private final Transport peerTransport = new Transport(() -> "", null);
     private final LeaderForwarder rpc =
             new LeaderForwarder(
-                    test.server, serverTransport, "n1", "127.0.0.1:8300", Datacenters.NONE);
+                    test.server,
+                    serverTransport,
+                    "n1",
+                    "127.0.0.1:8300",
+                    Datacenters.NONE,
+                    ServerRoutes::find);
     private RemoteServer remote;
 
     @BeforeEach
@@ -105,25 +113,25 @@ class RequestLimitsTest {
 
     /** Single quotes in {@code json} stand for double quotes. */
     private static ServerRequest write(String method, String json, Object... values) {
-        return read(method, "").with(json.replace('\'', '"').formatted(values).getBytes(UTF_8));
+        return read(method, "").withBody(json.replace('\'', '"').formatted(values).getBytes(UTF_8));
     }
 
     private static ServerRequest service(String fields, Object... values) {
         return write(
-                ServerRequest.CATALOG_REGISTER,
+                CatalogEndpoint.REGISTER_OWN.name(),
                 "{'Node':'n','Address':'a','Service':{'Service':'s'," + fields + "}}",
                 values);
     }
 
     private static ServerRequest txn(String method, int count, String op) {
         String json = "{\"Ops\":[" + repeat(count, _ -> op.replace('\'', '"')) + "]}";
-        return method.equals(ServerRequest.TXN_READ) ? read(method, json) : write(method, json);
+        return method.equals(TxnEndpoint.READ.name()) ? read(method, json) : write(method, json);
     }
 
     private static ServerRequest txnSet(int count, int valueBytes) {
         String value = Base64.getEncoder().encodeToString(new byte[valueBytes]);
         return txn(
-                ServerRequest.TXN_APPLY,
+                TxnEndpoint.APPLY.name(),
                 count,
                 "{'KV':{'Verb':'set','Key':'k','Value':'" + value + "'}}");
     }
@@ -173,7 +181,7 @@ class RequestLimitsTest {
                                         health,
                                         "s",
                                         Collections.nCopies(n, "tag=a").toArray(String[]::new))),
-                limit("client", 256, "client address", n -> read(health, "s").askedBy(x(n))),
+                limit("client", 256, "client address", n -> read(health, "s").withClient(x(n))),
                 limit(
                         "node name",
                         NAME,
@@ -243,7 +251,7 @@ class RequestLimitsTest {
                         "Token count",
                         n ->
                                 write(
-                                        ServerRequest.TXN_APPLY,
+                                        TxnEndpoint.APPLY.name(),
                                         "{'Unknown':[%s],'Ops':[{'KV':{'Verb':'delete','Key':'k'}}]}",
                                         repeat(n - 10, _ -> "1"))),
                 limit(
@@ -255,12 +263,12 @@ class RequestLimitsTest {
                         "key",
                         32 << 10,
                         "Invalid Key",
-                        n -> read("PUT /v1/kv/", x(n)).with(new byte[1])),
+                        n -> read("PUT /v1/kv/", x(n)).withBody(new byte[1])),
                 limit(
                         "value",
                         512 << 10,
                         "kv_max_value_size",
-                        n -> read("PUT /v1/kv/", "k").with(new byte[n])),
+                        n -> read("PUT /v1/kv/", "k").withBody(new byte[n])),
                 limit("value in a transaction", 512 << 10, "Value for key", n -> txnSet(1, n)),
                 limit("transaction size", 2, "txn_max_req_len", n -> txnSet(n, 400_000)),
                 limit("writes in a transaction", 128, "too many operations", n -> txnSet(n, 1)),
@@ -270,7 +278,7 @@ class RequestLimitsTest {
                         "too many operations",
                         n ->
                                 txn(
-                                        ServerRequest.TXN_READ,
+                                        TxnEndpoint.READ.name(),
                                         n,
                                         "{'KV':{'Verb':'get-or-empty','Key':'k'}}")),
                 limit(
@@ -279,7 +287,7 @@ class RequestLimitsTest {
                         "Invalid Node",
                         n ->
                                 txn(
-                                        ServerRequest.TXN_APPLY,
+                                        TxnEndpoint.APPLY.name(),
                                         1,
                                         "{'Node':{'Verb':'set','Node':{'Node':'" + x(n) + "'}}}")),
                 limit(
@@ -326,7 +334,7 @@ class RequestLimitsTest {
     @Test
     void rejectsMalformedInternalRequestsAsBadRequests() {
         for (String body : List.of("", "null", "[", "{'Ops':[null,{'Node':{'Verb':'delete'}}]}")) {
-            assertRejected(write(ServerRequest.TXN_APPLY, body), "Request decode failed");
+            assertRejected(write(TxnEndpoint.APPLY.name(), body), "Request decode failed");
         }
     }
 
@@ -342,7 +350,7 @@ class RequestLimitsTest {
         for (int i = 0; i < times.size(); i++) {
             send(
                     write(
-                            ServerRequest.CATALOG_REGISTER,
+                            CatalogEndpoint.REGISTER_OWN.name(),
                             "{'Node':'n','Address':'a','Checks':[{'Name':'c%d','Output':'x','Since':'%s'}]}",
                             i,
                             times.get(i)));
@@ -388,13 +396,13 @@ class RequestLimitsTest {
         assertThat(Json.tree(send(read("GET /v1/catalog/services", "")).body()).has(name)).isTrue();
         assertThat(text(read("GET /v1/health/history", ""))).isEqualTo("[]");
 
-        send(read("DELETE /v1/kv/", name).with(new byte[0]));
-        send(txn(ServerRequest.TXN_APPLY, 1, "{'KV':{'Verb':'delete','Key':'" + name + "2'}}"));
+        send(read("DELETE /v1/kv/", name));
+        send(txn(TxnEndpoint.APPLY.name(), 1, "{'KV':{'Verb':'delete','Key':'" + name + "2'}}"));
         send(write("PUT /v1/catalog/deregister", "{'Node':'%1$s','ServiceID':'%1$s'}", name));
         assertThat(text(read("GET /v1/catalog/service/", name))).isEqualTo("[]");
         send(
                 txn(
-                        ServerRequest.TXN_APPLY,
+                        TxnEndpoint.APPLY.name(),
                         1,
                         "{'Node':{'Verb':'delete','Node':{'Node':'" + name + "'}}}"));
         assertThat(text(read("GET /v1/catalog/nodes", ""))).isEqualTo("[]");

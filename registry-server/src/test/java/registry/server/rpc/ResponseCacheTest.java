@@ -8,10 +8,11 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
+import registry.server.kv.KvEndpoint;
 
 class ResponseCacheTest {
     private static ServerRequest question(String name, Map<String, List<String>> params) {
-        return ServerRequest.now("M", name, params);
+        return ServerRequest.of(KvEndpoint.GET, name, params);
     }
 
     private static ApiResponse answer(int bytes) {

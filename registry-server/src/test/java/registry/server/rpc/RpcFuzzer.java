@@ -8,7 +8,6 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import registry.api.ApiException;
 import registry.api.json.Json;
@@ -17,12 +16,16 @@ import registry.rpc.RemoteServer;
 import registry.rpc.RpcCodec;
 import registry.rpc.ServerRequest;
 import registry.server.Corpus;
+import registry.server.ServerRoutes;
+import registry.server.TestRoutes;
 import registry.server.TestServer;
 import registry.server.acl.AclRequestParser;
 import registry.server.acl.policy.DefaultPolicy;
+import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
+import registry.server.txn.TxnEndpoint;
 
 /**
  * Fuzzes the RPC messages of port 8300. A request that can be decoded is sent to a server, which
@@ -55,9 +58,9 @@ public final class RpcFuzzer {
         TEST.consensus.applier().snapshot().writeTo(snapshot);
         initialState = snapshot.toByteArray();
 
-        addWrite(ServerRequest.CATALOG_REGISTER, REGISTRATION);
+        addWrite(CatalogEndpoint.REGISTER_OWN.name(), REGISTRATION);
         addWrite("PUT /v1/catalog/register", REGISTRATION);
-        addWrite(ServerRequest.TXN_APPLY, TXN);
+        addWrite(TxnEndpoint.APPLY.name(), TXN);
         addWrite("PUT /v1/kv/", "value");
         addWrite(
                 "PUT /v1/session/create",
@@ -68,7 +71,7 @@ public final class RpcFuzzer {
         addWrite(
                 "PUT /v1/acl/token",
                 "{\"ExpirationTTL\":\"1h\",\"ServiceIdentities\":[{\"ServiceName\":\"s\"}]}");
-        add(ServerRequest.now(ServerRequest.TXN_READ, TXN.replace("set", "get"), Map.of()));
+        add(ServerRequest.of(TxnEndpoint.READ).withBody(TXN.replace("set", "get").getBytes(UTF_8)));
         add(
                 TestServer.question(
                         "GET /v1/health/service/",
@@ -83,7 +86,7 @@ public final class RpcFuzzer {
     }
 
     private static void addWrite(String method, String body) throws IOException {
-        add(ServerRequest.now(method, "k", Map.of()).with(body.getBytes(UTF_8)));
+        add(ServerRequest.of(TestRoutes.named(method), "k").withBody(body.getBytes(UTF_8)));
     }
 
     private static void add(ServerRequest request) throws IOException {
@@ -94,12 +97,12 @@ public final class RpcFuzzer {
         decode(() -> RpcCodec.answer(input, _ -> {}));
         decode(() -> RpcCodec.status(input));
         decode(() -> RpcCodec.piece(input));
-        RpcCodec.RpcRequest ask = decode(() -> RpcCodec.RpcRequest.of(input));
+        RpcCodec.RpcRequest ask = decode(() -> RpcCodec.RpcRequest.of(input, ServerRoutes::find));
         if (ask == null) {
             return;
         }
         try {
-            TEST.server.read(ask.request().waiting(0, Duration.ZERO).streamed(false));
+            TEST.server.call(ask.request().waiting(0, Duration.ZERO).streamed(false));
         } catch (ApiException e) {
             if (e.kind() == ApiException.Kind.INTERNAL) {
                 throw e;

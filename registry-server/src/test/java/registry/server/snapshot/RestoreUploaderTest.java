@@ -57,7 +57,7 @@ class RestoreUploaderTest {
     private static byte[] save(TestServer test) {
         var out = new ByteArrayOutputStream();
         try {
-            test.server.read(SnapshotEndpoint.save(false)).writeTo(out);
+            test.server.call(SnapshotEndpoint.save(false)).writeTo(out);
         } catch (IOException | InterruptedException e) {
             throw new IllegalStateException(e);
         }
@@ -73,11 +73,11 @@ class RestoreUploaderTest {
     }
 
     private static void stage(TestServer test, String restore, int part, byte[] bytes) {
-        test.server.write(RestoreUploader.STAGE, new RestoreOp.Stage(restore, part, bytes));
+        test.server.write(SnapshotEndpoint.STAGE, new RestoreOp.Stage(restore, part, bytes));
     }
 
     private static void commit(TestServer test, String restore, int parts) {
-        test.server.write(RestoreUploader.COMMIT, new RestoreOp.Commit(restore, parts));
+        test.server.write(SnapshotEndpoint.COMMIT, new RestoreOp.Commit(restore, parts));
     }
 
     private static void restore(TestServer test, byte[] archive) {
@@ -152,7 +152,7 @@ class RestoreUploaderTest {
             assertThatThrownBy(() -> commit(test, id, pieces.size()))
                     .isInstanceOf(ApiException.class);
             assertThat(answers(test)).isEqualTo(before);
-            test.server.write(RestoreUploader.DROP, new RestoreOp.Drop(id));
+            test.server.write(SnapshotEndpoint.DROP, new RestoreOp.Drop(id));
             return false;
         }
         commit(test, id, pieces.size());

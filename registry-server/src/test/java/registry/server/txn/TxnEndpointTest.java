@@ -15,8 +15,8 @@ import registry.api.Session;
 import registry.api.TxnResult;
 import registry.api.TxnResult.Failure;
 import registry.api.json.Json;
-import registry.server.TestServer;
 import registry.rpc.ServerRequest;
+import registry.server.TestServer;
 
 class TxnEndpointTest {
     private static final String UNKNOWN = "11111111-2222-3333-4444-555555555555";
@@ -28,12 +28,12 @@ class TxnEndpointTest {
     }
 
     private TxnResult apply(String... ops) {
-        var request = ServerRequest.write(ServerRequest.TXN_APPLY, json(ops).getBytes(UTF_8));
+        var request = ServerRequest.of(TxnEndpoint.APPLY).withBody(json(ops).getBytes(UTF_8));
         return Json.read(TestServer.write(test.server, request).getBytes(UTF_8), TxnResult.class);
     }
 
     private TxnResult read(String... ops) {
-        return Json.read(test.get(ServerRequest.TXN_READ, json(ops)).body(), TxnResult.class);
+        return Json.read(test.get(TxnEndpoint.READ.name(), json(ops)).body(), TxnResult.class);
     }
 
     private static List<String> reasons(TxnResult result) {
@@ -172,7 +172,7 @@ class TxnEndpointTest {
         var refused =
                 test.ask(
                         TestServer.question(
-                                ServerRequest.TXN_READ, json(kv("set", "k")), 0, Duration.ZERO));
+                                TxnEndpoint.READ.name(), json(kv("set", "k")), 0, Duration.ZERO));
         assertThat(refused).isCompletedExceptionally();
         assertThat(test.index("GET /v1/kv/", "k")).isEqualTo(index);
     }

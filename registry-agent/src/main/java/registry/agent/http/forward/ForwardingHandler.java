@@ -16,13 +16,15 @@ import registry.agent.http.route.RouteTable;
 import registry.agent.rpc.AgentCache;
 import registry.api.compat.RequestBodyDecoder;
 import registry.common.net.IpAddresses;
+import registry.common.util.ByteArrays;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
+import registry.rpc.Credential;
 import registry.rpc.Header;
 import registry.rpc.RouteFlag;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
-import registry.server.rpc.ServerRoute;
 
 /**
  * Passes requests on to the servers, and makes answers of their replies. How fresh they are, how
@@ -47,39 +49,39 @@ final class ForwardingHandler {
     }
 
     /** Adds what endpoints of the servers answer: it is passed on as it came. */
-    void pass(RouteTable.Builder table, List<? extends ServerRoute<?>> routes) {
-        for (ServerRoute<?> route : routes) {
-            if (!route.isPublic()) {
+    void pass(RouteTable.Builder table, List<RpcRoute> routes) {
+        for (RpcRoute route : routes) {
+            if (!route.isPublic() || route.has(RouteFlag.AGENT_HANDLER)) {
                 continue;
             }
-            table.with(RequiredPermission.SERVERS, route.traits().toArray(RouteFlag[]::new))
+            table.with(RequiredPermission.SERVERS, route.flags().toArray(RouteFlag[]::new))
                     .add(
                             route.method(),
                             route.path(),
-                            route.traits().contains(RouteFlag.READ)
+                            route.kind() == RpcRoute.Kind.QUERY
                                     ? reader(route)
-                                    : request -> write(route, request));
+                                    : request -> forward(route, request));
         }
     }
 
-    private Map<String, List<String>> paramsOf(ServerRoute<?> route, ApiRequest request) {
+    private Map<String, List<String>> paramsOf(RpcRoute route, ApiRequest request) {
         var params = new TreeMap<String, List<String>>();
         for (String name : route.params()) {
             List<String> values =
                     switch (name) {
-                        case ServerRoute.AGENT -> List.of(config.node().name());
-                        case ServerRoute.ADDRESS -> List.of(address(request));
-                        default -> request.query().all(name);
+                        case RpcRoute.AGENT_PARAM -> List.of(config.node().name());
+                        case RpcRoute.CLIENT_IP_PARAM -> List.of(address(request));
+                        default -> name.startsWith("_") ? List.of() : request.query().all(name);
                     };
             if (!values.isEmpty()) {
                 params.put(name, values);
             }
         }
-        if (List.of(ServerRoute.AGENT).equals(params.get("near"))) {
+        if (List.of(RpcRoute.AGENT_PARAM).equals(params.get("near"))) {
             params.put("near", List.of(config.node().name()));
         }
         if (request.pretty()) {
-            params.put("pretty", List.of(""));
+            params.put(ServerRequest.PRETTY_PARAM, List.of(""));
         }
         return params;
     }
@@ -94,15 +96,16 @@ final class ForwardingHandler {
         return client == null ? "" : IpAddresses.shortest(client);
     }
 
-    ApiResponse write(ServerRoute<?> route, ApiRequest request) throws InterruptedException {
-        var write = ServerRequest.now(route.name(), request.rest(), paramsOf(route, request));
+    /** Forwards a write or a leader query. */
+    ApiResponse forward(RpcRoute route, ApiRequest request) throws InterruptedException {
+        var forwarded = ServerRequest.of(route, request.rest(), paramsOf(route, request));
         ServerClient servers =
-                route.traits().contains(RouteFlag.BODY_DATACENTER)
+                route.has(RouteFlag.BODY_DATACENTER)
                         ? in(
                                 RequestBodyDecoder.read(
                                         request.body(), ForwardingHandler::datacenterOf))
                         : servers(request);
-        return servers.read(write.with(request.body()).askedBy(request.clientNetwork()));
+        return servers.call(forwarded.withBody(request.body()).withClient(request.clientNetwork()));
     }
 
     private static String datacenterOf(RequestBodyDecoder body) {
@@ -111,7 +114,7 @@ final class ForwardingHandler {
         return datacenter;
     }
 
-    private RouteHandler reader(ServerRoute<?> route) {
+    private RouteHandler reader(RpcRoute route) {
         return new RouteHandler() {
             @Override
             public ApiResponse answer(ApiRequest request) throws InterruptedException {
@@ -127,29 +130,29 @@ final class ForwardingHandler {
                 Read read = read(route, request);
                 ApiResponse reply =
                         read.options().minIndex() == 0 && !read.options().maxStale().isPositive()
-                                ? serverClient.readNow(read.request())
+                                ? serverClient.tryQuery(read.request())
                                 : null;
                 return reply == null ? null : ForwardingHandler.this.answer(read, reply, true);
             }
         };
     }
 
-    private Read read(ServerRoute<?> route, ApiRequest request) {
-        boolean discovery = route.traits().contains(RouteFlag.DISCOVERY);
+    private Read read(RpcRoute route, ApiRequest request) {
+        boolean discovery = route.has(RouteFlag.DISCOVERY);
         ReadOptions options = ReadOptions.of(request, config.queries(), discovery);
         String datacenter = request.query().first("dc");
         var wanted =
                 new ServerRequest(
-                        route.name(),
+                        route,
                         request.rest(),
                         paramsOf(route, request),
                         options.consistency(),
                         options.minIndex(),
                         options.maxWait(),
-                        request.token(),
+                        new Credential.Token(request.token()),
                         true,
                         request.clientNetwork(),
-                        null);
+                        ByteArrays.NONE);
         return new Read(discovery, options, wanted.in(isOurs(datacenter) ? "" : datacenter));
     }
 
@@ -215,14 +218,14 @@ final class ForwardingHandler {
     private ApiResponse read(ServerRequest request, Duration maxStale) throws InterruptedException {
         ApiResponse reply;
         try {
-            reply = serverClient.read(request);
+            reply = serverClient.call(request);
         } catch (InterruptedException e) {
             // The client sends nothing more. If it has closed only its half, it still reads.
-            reply = serverClient.read(request.waiting(request.minIndex(), AT_ONCE), LAST);
+            reply = serverClient.call(request.waiting(request.minIndex(), AT_ONCE), LAST);
             Thread.currentThread().interrupt();
         }
         return request.consistency() == Consistency.STALE && isTooOld(reply, maxStale)
-                ? serverClient.read(request.with(Consistency.DEFAULT).waiting(0, Duration.ZERO))
+                ? serverClient.call(request.with(Consistency.DEFAULT).waiting(0, Duration.ZERO))
                 : reply;
     }
 

@@ -14,6 +14,7 @@ import registry.rpc.Consistency;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.health.summary.HealthSummaryEndpoint;
 
 /** {@code /v1/health/summary}: whether all is well. */
 record HealthSummaryRoutes(ForwardingHandler reads) {
@@ -31,14 +32,14 @@ record HealthSummaryRoutes(ForwardingHandler reads) {
      */
     private ApiResponse summary(ApiRequest request) throws InterruptedException {
         var wanted =
-                ServerRequest.now(ServerRequest.HEALTH_SUMMARY, "", request.query().only("service"))
+                ServerRequest.of(HealthSummaryEndpoint.SUMMARY, "", request.query().only("service"))
                         .withToken(request.token())
-                        .askedBy(request.clientNetwork());
+                        .withClient(request.clientNetwork());
         ServerClient servers = reads.servers(request);
 
         for (Consistency each : List.of(Consistency.DEFAULT, Consistency.STALE)) {
             try {
-                byte[] json = servers.read(wanted.with(each), PATIENCE).body();
+                byte[] json = servers.call(wanted.with(each), PATIENCE).body();
                 return ApiResponse.json(request.pretty() ? Json.pretty(json) : json);
             } catch (ApiException e) {
                 if (e.kind() != ApiException.Kind.NO_LEADER

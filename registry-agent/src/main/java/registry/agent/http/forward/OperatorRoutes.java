@@ -2,7 +2,6 @@ package registry.agent.http.forward;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import registry.agent.gossip.Membership;
@@ -14,12 +13,14 @@ import registry.api.Member;
 import registry.common.net.IpAddresses;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.acl.policy.Resource;
 import registry.server.autopilot.RaftConfiguration;
 import registry.server.autopilot.RaftConfiguration.RaftServer;
 import registry.server.operator.OperatorEndpoint;
+import registry.server.operator.StatusEndpoint;
 
 /**
  * {@code /v1/status} and some of {@code /v1/operator}: the servers as this agent knows them.
@@ -33,20 +34,16 @@ record OperatorRoutes(
     private static final String PROTOCOL = "3";
 
     void addTo(RouteTable.Builder table) {
-        reads.pass(table, OperatorEndpoint.ROUTES);
+
         table.with(RequiredPermission.read(Resource.OPERATOR), RouteFlag.FORWARDED)
                 .add(
-                        OperatorEndpoint.SERVERS.method(),
-                        OperatorEndpoint.SERVERS.path(),
+                        OperatorEndpoint.RAFT_CONFIGURATION.method(),
+                        OperatorEndpoint.RAFT_CONFIGURATION.path(),
                         this::raftConfiguration);
         RouteTable.Builder open = table.with(RequiredPermission.NOTHING);
         open.add("GET", "/v1/catalog/datacenters", r -> ApiResponse.json(r, datacenters()));
-        open.add(
-                "GET",
-                "/v1/status/leader",
-                status(ServerClient::leader, ServerRequest.STATUS_LEADER));
-        open.add(
-                "GET", "/v1/status/peers", status(ServerClient::peers, ServerRequest.STATUS_PEERS));
+        open.add("GET", "/v1/status/leader", status(ServerClient::leader, StatusEndpoint.LEADER));
+        open.add("GET", "/v1/status/peers", status(ServerClient::peers, StatusEndpoint.PEERS));
     }
 
     /** The own one first, then by distance. */
@@ -56,22 +53,21 @@ record OperatorRoutes(
 
     /**
      * @param known what this agent knows of its own servers
-     * @param method asks those of another datacenter
+     * @param route queries the servers of another datacenter
      */
-    private RouteHandler status(Function<ServerClient, Object> known, String method) {
+    private RouteHandler status(Function<ServerClient, Object> known, RpcRoute route) {
         return request -> {
             ServerClient servers = reads.servers(request);
             return servers == serverClient
                     ? ApiResponse.json(request, known.apply(servers))
-                    : ApiResponse.json(
-                            servers.read(ServerRequest.now(method, "", Map.of())).body());
+                    : ApiResponse.json(servers.call(ServerRequest.of(route)).body());
         };
     }
 
     private ApiResponse raftConfiguration(ApiRequest request) throws InterruptedException {
         return request.query().has("stale") && reads.servers(request) == serverClient
                 ? ApiResponse.json(request, asSeenHere())
-                : reads.write(OperatorEndpoint.SERVERS, request);
+                : reads.forward(OperatorEndpoint.RAFT_CONFIGURATION, request);
     }
 
     /** The voters as this agent knows them, even without a leader. */

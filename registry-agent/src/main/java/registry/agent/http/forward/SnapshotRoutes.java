@@ -56,7 +56,7 @@ final class SnapshotRoutes {
 
     private ApiResponse save(ApiRequest request) throws InterruptedException {
         boolean stale = request.query().has("stale");
-        ApiResponse reply = reads.servers(request).read(SnapshotEndpoint.save(stale));
+        ApiResponse reply = reads.servers(request).call(SnapshotEndpoint.save(stale));
         return reply.withAll(ForwardingHandler.linesOf(reply));
     }
 

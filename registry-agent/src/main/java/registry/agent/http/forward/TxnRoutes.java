@@ -1,8 +1,5 @@
 package registry.agent.http.forward;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import registry.agent.config.AgentConfig;
@@ -17,7 +14,9 @@ import registry.api.json.Json;
 import registry.rpc.ApiResponse;
 import registry.rpc.RequestLimits;
 import registry.rpc.RouteFlag;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
+import registry.server.txn.TxnEndpoint;
 
 /** {@code /v1/txn}: steps that are done all or none. Source: Consul 1.9.8. */
 record TxnRoutes(ForwardingHandler reads, AgentConfig config) {
@@ -31,21 +30,17 @@ record TxnRoutes(ForwardingHandler reads, AgentConfig config) {
         ReadOptions options = ReadOptions.of(request, config.queries(), false);
         Txn txn = new Txn(ops(request));
         config.http().limits().requests().checkTxn(txn);
-        byte[] json = Json.write(txn);
-        boolean writes = txn.writes();
+        RpcRoute route = txn.writes() ? TxnEndpoint.APPLY : TxnEndpoint.READ;
+        Map<String, List<String>> params =
+                request.pretty() ? Map.of(ServerRequest.PRETTY_PARAM, List.of("")) : Map.of();
         var wanted =
-                new ServerRequest(
-                        writes ? ServerRequest.TXN_APPLY : ServerRequest.TXN_READ,
-                        writes ? "" : new String(json, UTF_8),
-                        request.pretty() ? Map.of("pretty", List.of("")) : Map.of(),
-                        options.consistency(),
-                        0,
-                        Duration.ZERO,
-                        request.token(),
-                        true,
-                        request.clientNetwork(),
-                        writes ? json : null);
-        return reads.servers(request).read(wanted);
+                ServerRequest.of(route, "", params)
+                        .withBody(Json.write(txn))
+                        .with(options.consistency())
+                        .withToken(request.token())
+                        .withClient(request.clientNetwork())
+                        .streamed(true);
+        return reads.servers(request).call(wanted);
     }
 
     private List<Txn.Op> ops(ApiRequest request) {

@@ -3,7 +3,6 @@ package registry.agent.http.local;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.Stream;
 import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.RequiredPermission;
@@ -15,8 +14,10 @@ import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.Json;
 import registry.common.os.DurableFiles;
 import registry.rpc.ApiResponse;
+import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.acl.AclEndpoint;
 import registry.server.acl.policy.AclDenials;
 import registry.server.acl.policy.AclDenials.Refusal;
 import registry.server.acl.policy.Resource;
@@ -29,13 +30,13 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
         table.with(RequiredPermission.SERVERS).add("GET", "/v1/acl/denials", this::denials);
     }
 
-    private byte[] ask(String method) throws InterruptedException {
-        return serverClient.read(ServerRequest.now(method, "", Map.of())).body();
+    private byte[] ask(RpcRoute route) throws InterruptedException {
+        return serverClient.call(ServerRequest.of(route)).body();
     }
 
     private ApiResponse set(ApiRequest request) throws InterruptedException {
         // While access control is off this is refused.
-        ask(ServerRequest.ACL_GRANT);
+        ask(AclEndpoint.GRANT);
         AgentTokenType use = AgentTokenType.of(request.rest()).orElse(null);
         if (use == null) {
             return ApiResponse.text(404, "Token \"%s\" is unknown".formatted(request.rest()));
@@ -56,7 +57,7 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
     private ApiResponse denials(ApiRequest request) throws InterruptedException {
         var all = new LinkedHashMap<List<String>, Refusal>();
         Stream.concat(
-                        Stream.of(Json.read(ask(ServerRequest.ACL_REFUSALS), Refusal[].class)),
+                        Stream.of(Json.read(ask(AclEndpoint.DENIALS), Refusal[].class)),
                         AclDenials.all().stream())
                 .forEach(each -> all.putIfAbsent(List.of(each.accessorId(), each.rule()), each));
         return ApiResponse.json(request, all.values());

@@ -28,6 +28,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.RequestLimits;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.acl.AclEndpoint;
 import registry.server.acl.StateTokenResolver;
 import registry.server.acl.policy.AccessLevel;
 import registry.server.acl.policy.Authorizer;
@@ -140,10 +141,8 @@ public final class AclCache {
     }
 
     private ApiResponse read(String secret, long index) throws InterruptedException {
-        return serverClient.read(
-                ServerRequest.now(ServerRequest.ACL_GRANT, "", Map.of())
-                        .withToken(secret)
-                        .waiting(index, HOLD));
+        return serverClient.call(
+                ServerRequest.of(AclEndpoint.GRANT).withToken(secret).waiting(index, HOLD));
     }
 
     /**

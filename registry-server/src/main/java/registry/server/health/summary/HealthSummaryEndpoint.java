@@ -46,8 +46,12 @@ import registry.server.state.StateStore;
  * logs changes of the headline. While there is no leader, it logs the reason once a minute.
  */
 public final class HealthSummaryEndpoint implements AutoCloseable {
-    public static final List<ServerRoute<HealthSummaryEndpoint>> ROUTES =
-            List.of(ServerRoute.read(ServerRequest.HEALTH_SUMMARY, HealthSummaryEndpoint::summary));
+
+    /** Returns the {@link HealthSummary}. The given {@code service} is included even if healthy. */
+    public static final ServerRoute<HealthSummaryEndpoint> SUMMARY =
+            ServerRoute.query("Health.Summary", HealthSummaryEndpoint::summary, "service");
+
+    public static final List<ServerRoute<HealthSummaryEndpoint>> ROUTES = List.of(SUMMARY);
 
     private static final Logger log = LoggerFactory.getLogger(HealthSummaryEndpoint.class);
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);

@@ -20,7 +20,6 @@ import registry.api.HealthSummary.Finding;
 import registry.api.KvWrite;
 import registry.api.Session;
 import registry.api.json.Json;
-import registry.rpc.ServerRequest;
 import registry.server.TestServer;
 import registry.server.health.summary.HealthEvaluator.Absence;
 import registry.server.health.summary.HealthEvaluator.Absent;
@@ -121,7 +120,7 @@ class HealthEvaluatorTest {
 
     private HealthSummary summary(String... params) {
         return Json.read(
-                test.text(ServerRequest.HEALTH_SUMMARY, "", params).getBytes(UTF_8),
+                test.text(HealthSummaryEndpoint.SUMMARY.name(), "", params).getBytes(UTF_8),
                 HealthSummary.class);
     }
 

@@ -1,0 +1,121 @@
+package registry.rpc;
+
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The declaration of an operation that servers offer: everything that an agent needs in order to
+ * send a {@link ServerRequest} for it.
+ *
+ * <p>The server's endpoint classes declare their routes as constants, such as {@code
+ * KvEndpoint.GET}. There is one instance per route, so routes are compared by identity.
+ */
+public interface RpcRoute {
+    /** A parameter that the agent sets to its own node name. A URL cannot override it. */
+    String AGENT_PARAM = "_agent";
+
+    /** A parameter that the agent sets to the client's IP address. A URL cannot override it. */
+    String CLIENT_IP_PARAM = "_ip";
+
+    /** Which servers may handle a request, and how it is retried. The ordinal is on the wire. */
+    enum Kind {
+        /**
+         * Reads the replicated state. Supports blocking queries and all consistency modes, and is
+         * safe to retry.
+         */
+        QUERY,
+
+        /**
+         * Reads information that only the leader has, such as Autopilot's view of the servers.
+         * Never blocks on an index, ignores the consistency mode, and is safe to retry.
+         */
+        LEADER_QUERY,
+
+        /**
+         * Changes the state on the leader. Carries a request ID, so that a retry is applied at most
+         * once.
+         */
+        WRITE
+    }
+
+    /**
+     * Returns the name on the wire: the HTTP method and path of a public route ({@code GET
+     * /v1/kv/}), or the path of an internal one ({@code Txn.Apply}).
+     */
+    String name();
+
+    Kind kind();
+
+    /** Returns the HTTP method. It has no meaning for an internal route. */
+    String method();
+
+    /** Returns the URL path, or a name without a leading slash for an internal route. */
+    String path();
+
+    Set<RouteFlag> flags();
+
+    /**
+     * Returns the query parameters that the handler reads, apart from {@code dc} and {@code
+     * pretty}. Agents forward only these. A name with a leading underscore is never taken from the
+     * URL.
+     */
+    List<String> params();
+
+    /** Returns the metric in which agents record the duration of a call, or "" for none. */
+    String timerName();
+
+    /** Returns whether the route is part of the HTTP API. Only agents call the other routes. */
+    default boolean isPublic() {
+        return path().startsWith("/");
+    }
+
+    default boolean has(RouteFlag flag) {
+        return flags().contains(flag);
+    }
+
+    /** Returns whether a request for this route may carry the parameter. */
+    default boolean accepts(String param) {
+        return params().contains(param)
+                || param.equals(ServerRequest.DATACENTER_PARAM)
+                || param.equals(ServerRequest.PRETTY_PARAM);
+    }
+
+    /** Resolves the route names in incoming requests. */
+    @FunctionalInterface
+    interface Lookup {
+        /** Returns the route with the given {@linkplain #name name}, or null if there is none. */
+        @Nullable RpcRoute find(String name);
+    }
+
+    /**
+     * A route that a peer has named but that this version does not declare. A server forwards such
+     * a request as usual, because the leader may run a newer version.
+     */
+    record Unknown(String name, Kind kind) implements RpcRoute {
+        @Override
+        public String method() {
+            return "";
+        }
+
+        @Override
+        public String path() {
+            return name;
+        }
+
+        @Override
+        public Set<RouteFlag> flags() {
+            return Set.of();
+        }
+
+        @Override
+        public List<String> params() {
+            return List.of();
+        }
+
+        @Override
+        public String timerName() {
+            return "";
+        }
+    }
+}
