@@ -5,6 +5,7 @@
 #   MINUTES=20          how long each of them goes on (soak)
 #   SITES=2             two datacenters (run)
 #   AOT=no              without the start-up cache, ten seconds quicker (build, it)
+#   DOCKER=podman       the container engine (images, images-test)
 
 ifneq ($(filter-out help clean,$(or $(MAKECMDGOALS),help)),)
 export JAVA_HOME := $(shell sh dev/find-jdk.sh)
@@ -16,6 +17,7 @@ endif
 # Debian installs haproxy, nft and mkfs.ext4 in directories that are not on the PATH of ordinary users.
 export PATH := $(PATH):/usr/sbin:/sbin
 
+DOCKER ?= docker
 HOME_DIR := target/registry
 STAMP := $(HOME_DIR)/.complete
 # The same with a Java runtime.
@@ -38,7 +40,7 @@ MODULES := api-spec registry-common registry-rpc registry-server consul-data reg
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/dist.sh dev/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test test-programs check it fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test release clean
+.PHONY: help build run test test-programs check it fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test images images-test release clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 25
@@ -123,6 +125,14 @@ release: ## all that users download, in target/release
 packages-test: ## install them on machines of their own, as docs/install.md says; wants root
 	@[ -d target/packages ] || $(MAKE) packages
 	@dev/packages-test.sh
+
+images: $(RUNTIME_STAMP) ## build the container images registry-agent and registry-haproxy
+	@for target in agent haproxy; do \
+		$(DOCKER) build --build-context dist=$(RUNTIME_DIR) --target $$target --tag registry-$$target . || exit; \
+	done
+
+images-test: images ## run the container images and the Compose example
+	@DOCKER='$(DOCKER)' dev/images-test.sh
 
 clean: ## remove everything that was built
 	@rm -rf target $(addsuffix /target,$(MODULES) it-tests test-kit it-tests/interop it-tests/interop/java)

@@ -3,7 +3,7 @@
 # Its machines are Debian roots without Java, each with a running systemd, in namespaces and on a network of their own; nothing of them
 # is left. Wants root, debootstrap and rpm; the first run fetches Debian's packages.
 #   dev/packages-test.sh          everything
-#   dev/packages-test.sh one      only these parts, in this order: one article cluster companion upgrade alerts rpm container migration
+#   dev/packages-test.sh one      only these parts, in this order: one article cluster companion upgrade alerts rpm migration
 #   EARLIER=/DIR dev/packages-test.sh cluster upgrade     begins with the packages of an earlier version
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -416,33 +416,6 @@ part_rpm() {
     say 'rpm: ok'
 }
 
-# What the Dockerfile does, in a Debian root in place of an engine.
-part_container() {
-    root_of container
-    local root=$work/container/root
-    mount -t proc proc "$root/proc"
-    mount --bind /dev "$root/dev"
-    cp packages/container/docker-entrypoint.sh "$root/usr/local/bin"
-    chroot "$root" sh -ec '
-        DEBIAN_FRONTEND=noninteractive apt-get install /root/registry-agent_*.deb /root/registry-as-consul_*.deb
-        install -d -o 100 -g 0 -m 775 /consul /consul/data /consul/config
-        as() { user=$1; shift; setpriv --reuid "$user" --regid 0 --clear-groups docker-entrypoint.sh "$@"; }
-        leads() { for i in $(seq 60); do curl -sf localhost:8500/v1/status/leader | grep : && return; sleep 1; done; return 1; }
-        as 100 agent -dev -client 0.0.0.0 >/tmp/dev 2>&1 &
-        leads
-        as 100 kv put testcontainers yes
-        test "$(consul kv get testcontainers)" = yes
-        consul leave && wait
-        # Any user, with a volume of his.
-        install -d -o 4711 /volume
-        CONSUL_DATA_DIR=/volume as 4711 agent -server -bootstrap-expect=1 -bind=127.0.0.1 >/tmp/server 2>&1 &
-        leads
-        consul leave && wait
-        ! CONSUL_DATA_DIR=/volume as 100 agent -server >/tmp/refused 2>&1
-        grep "belongs to user 4711, and this is user 100" /tmp/refused' >"$work/last" 2>&1 || die "container: $(tail -n 20 "$work/last")"
-    say 'container: ok'
-}
-
 # Each command of docs/migration.md on a server whose data are a real Consul's. A script that saves its snapshot stands for the program.
 part_migration() {
     local data=consul-data/src/test/resources/consul line inside=
@@ -473,11 +446,11 @@ part_migration() {
 }
 
 parts=("$@")
-((${#parts[@]})) || parts=(one article cluster companion upgrade alerts rpm container migration)
+((${#parts[@]})) || parts=(one article cluster companion upgrade alerts rpm migration)
 for part in "${parts[@]}"; do
     "part_$part"
 done
-if ((${#parts[@]} == 9)); then
+if ((${#parts[@]} == 8)); then
     written=$(grep '^```sh ' docs/install.md | grep -vc ' example$')
     ((blocks == written)) || die "$blocks of the $written blocks of docs/install.md were run"
 fi

@@ -1,4 +1,4 @@
-# A tag v* becomes a release with all that `make release` makes, for x86-64 and ARM, and an image.
+# Publishes a release for each tag v*: the files that `make release` builds and two container images, for x86-64 and ARM64.
 name: release
 on:
   push:
@@ -8,7 +8,8 @@ permissions:
   contents: read
 
 env:
-  IMAGE: ghcr.io/${{ github.repository_owner }}/registry-agent
+  # Image names must be lowercase, so the steps use ${IMAGE_PREFIX,,}.
+  IMAGE_PREFIX: ghcr.io/${{ github.repository_owner }}
 
 jobs:
   test:
@@ -33,7 +34,7 @@ jobs:
         with:
           distribution: temurin
           java-version: 25
-      - name: Compare the tag with the version in pom.xml
+      - name: Check that the tag matches the version in pom.xml
         run: test "$GITHUB_REF_NAME" = "v$(sh dev/version.sh)"
       - run: sudo apt-get update && sudo apt-get install -y jq maven rpm
       - run: make release
@@ -42,7 +43,7 @@ jobs:
           name: ${{ matrix.machine }}
           path: target/release
 
-  # Maven's plugins, which the build runs, get no token that may push.
+  # This is a separate job so that the Maven plugins of the build never run with a token that can push images.
   image:
     strategy:
       matrix:
@@ -58,18 +59,31 @@ jobs:
       packages: write
     steps:
       - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
       - uses: actions/download-artifact@v5
         with:
           name: ${{ matrix.machine }}
-          path: target/packages
-      - name: Push the image of this architecture
+          path: target/release
+      - name: Build the images from the release archive
+        run: |
+          mkdir target/unpacked
+          tar --extract --strip-components=1 --directory target/unpacked --file target/release/registry-*-linux-${{ matrix.machine }}.tar.gz
+          for target in agent haproxy; do
+            docker build --build-context dist=target/unpacked --target "$target" --tag "registry-$target" .
+          done
+      - name: Test the images
+        run: dev/images-test.sh
+      - name: Push the images for this architecture
         env:
           TOKEN: ${{ github.token }}
         run: |
-          image=${IMAGE,,}:${GITHUB_REF_NAME#v}-${{ matrix.machine }}
           echo "$TOKEN" | docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
-          docker build --tag "$image" .
-          docker push "$image"
+          for name in registry-agent registry-haproxy; do
+            image=${IMAGE_PREFIX,,}/$name:${GITHUB_REF_NAME#v}-${{ matrix.machine }}
+            docker tag "$name" "$image"
+            docker push "$image"
+          done
 
   publish:
     runs-on: ubuntu-24.04
@@ -89,7 +103,7 @@ jobs:
       - uses: sigstore/cosign-installer@v4.1.2
       - name: Collect the files
         run: |
-          # Both builds contain the architecture-independent files. Those of x86-64 are kept.
+          # Both builds contain the architecture-independent files. Keep the copies from the x86-64 build.
           mkdir files
           cp release/aarch64/* files
           cp release/x86_64/* files
@@ -97,7 +111,7 @@ jobs:
       - name: Sign the checksums
         working-directory: files
         run: cosign sign-blob --yes --bundle SHA256SUMS.sigstore.json SHA256SUMS
-      - name: Verify the files as docs/install.md describes
+      - name: Verify the files as the installation guide describes
         working-directory: files
         run: |
           cosign verify-blob SHA256SUMS --bundle SHA256SUMS.sigstore.json \
@@ -108,9 +122,19 @@ jobs:
         run: |
           version=${GITHUB_REF_NAME#v}
           sed "1,/^## $version/d; /^## /,\$d; s,](docs/,](https://github.com/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/," CHANGELOG.md >notes.md
+          cat >>notes.md <<END
+
+          ### Container images
+
+          - \`${IMAGE_PREFIX,,}/registry-agent:$version\`
+          - \`${IMAGE_PREFIX,,}/registry-haproxy:$version\`
+          END
           gh release create "$GITHUB_REF_NAME" --verify-tag --title "registry $version" --notes-file notes.md files/*
-      - name: Publish the image for both architectures
+      - name: Publish the multi-architecture images
         run: |
-          image=${IMAGE,,}:${GITHUB_REF_NAME#v}
+          version=${GITHUB_REF_NAME#v}
           echo "$GH_TOKEN" | docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
-          docker buildx imagetools create --tag "$image" --tag "${IMAGE,,}:latest" "$image-x86_64" "$image-aarch64"
+          for name in registry-agent registry-haproxy; do
+            image=${IMAGE_PREFIX,,}/$name
+            docker buildx imagetools create --tag "$image:$version" --tag "$image:latest" "$image:$version-x86_64" "$image:$version-aarch64"
+          done

@@ -12,12 +12,12 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 40
-    # The tests make network namespaces and mount disks, and want Debian's Chromium.
+    # The tests create network namespaces and mount file systems, which requires privileges. The UI tests use Debian's Chromium.
     container:
       image: debian:13
       options: --privileged
     steps:
-      - name: Install git
+      - name: Install the build tools
         run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make maven
       - uses: actions/checkout@v5
       - uses: actions/setup-java@v5

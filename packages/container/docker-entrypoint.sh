@@ -1,105 +1,142 @@
 #!/bin/sh
-# Starts registry in a container, with the commands and variables of Consul's image: docs/container.md
+# Entry point of the agent image. It accepts the commands and environment variables of Consul's image.
+# See docs/guides/containers.md.
 set -eu
 
-data=${CONSUL_DATA_DIR:-/consul/data}
-config=${CONSUL_CONFIG_DIR:-/consul/config}
+data_dir=${CONSUL_DATA_DIR:-/consul/data}
+config_dir=${CONSUL_CONFIG_DIR:-/consul/config}
+uid=${CONSUL_UID:-100}
+gid=${CONSUL_GID:-1000}
 
 fail() {
     printf 'docker-entrypoint: %s\n' "$*" >&2
     exit 1
 }
 
-# Prints the first address of the interface $1, IPv4 if it has one; $2 is the variable that names it.
-address() {
+# Prints the first global address of the interface $1, preferring IPv4. $2 is the variable that names the interface.
+interface_address() {
     for family in -4 -6; do
-        found=$(ip -o "$family" addr show dev "$1" scope global 2>/dev/null | sed -n '1s,.* inet6* \([^ /]*\).*,\1,p')
-        if [ -n "$found" ]; then
-            printf '%s\n' "$found"
+        address=$(ip -o "$family" addr show dev "$1" scope global 2>/dev/null | sed -n '1s,.* inet6* \([^ /]*\).*,\1,p')
+        if [ -n "$address" ]; then
+            printf '%s\n' "$address"
             return
         fi
     done
-    fail "$2: interface \"$1\" has no address"
+    fail "$2: interface \"$1\" does not exist or has no address"
 }
 
-# Whether registry has a command $1.
-is_command() {
+is_subcommand() {
     registry -h | grep -q "^    $1 "
 }
 
+# As in Consul's image, CONSUL_DISABLE_PERM_MGMT takes effect when it is set, even to an empty value.
+should_drop_privileges() {
+    [ "$(id -u)" = 0 ] && [ -z "${CONSUL_DISABLE_PERM_MGMT+set}" ]
+}
+
+as_unprivileged_user() {
+    setpriv --reuid "$uid" --regid "$gid" --clear-groups "$@"
+}
+
+# Replaces this process with the given command, running as the unprivileged user.
+exec_unprivileged() {
+    as_unprivileged_user true \
+        || fail "cannot switch from root to user $uid: start the container with --user $uid:$gid, or add the capabilities SETUID and SETGID"
+    # As in Consul's image, an empty value also enables this.
+    if [ -n "${CONSUL_ALLOW_PRIVILEGED_PORTS+set}" ]; then
+        set -- --inh-caps +net_bind_service --ambient-caps +net_bind_service "$@"
+    fi
+    exec setpriv --reuid "$uid" --regid "$gid" --clear-groups "$@"
+}
+
+# Makes the mounted directories usable by the unprivileged user. Failures are not fatal here, because some file systems
+# reject chown but allow access anyway. check_data_dir reports the problems that remain.
+fix_ownership() {
+    mkdir -p "$data_dir" || true
+    if [ -n "$(find -H "$data_dir" ! -user "$uid" -print -quit 2>/dev/null)" ]; then
+        chown -R "$uid:$gid" "$data_dir/" || true
+    fi
+    # The configuration directory often belongs to a user of the host, so it keeps its owner if it is readable.
+    if [ -d "$config_dir" ] && ! as_unprivileged_user ls "$config_dir" >/dev/null 2>&1; then
+        chown "$uid:$gid" "$config_dir" || true
+    fi
+}
+
+check_data_dir() {
+    for file in "$data_dir" "$data_dir"/*; do
+        if [ -e "$file" ] && ! [ -w "$file" ] && [ "$file" != "$data_dir/lost+found" ]; then
+            fail "user $(id -u) cannot write to $file, which is owned by user $(stat -c %u "$file"):" \
+                "mount a writable volume at $data_dir, and change its owner with chown -R $(id -u) or start the container as root"
+        fi
+    done
+}
+
+# With a read-only root file system, keeps temporary files in the data directory instead of /tmp.
+ensure_temp_dir() {
+    [ ! -w "${TMPDIR:-/tmp}" ] || return 0
+    export TMPDIR="$data_dir/.tmp"
+    if rm -rf "$TMPDIR" && mkdir -m 700 "$TMPDIR"; then
+        export REGISTRY_JAVA_OPTS="-Djava.io.tmpdir=$TMPDIR ${REGISTRY_JAVA_OPTS-}"
+    fi 2>/dev/null
+}
+
+# Select the command: the agent, another subcommand of registry, or any other program.
 case ${1-} in
     consul | registry) shift ;;
 esac
 case ${1-} in
+    -v | -version | --version) exec registry "$@" ;;
     '' | -*) set -- agent "$@" ;;
 esac
 if [ "$1" != agent ]; then
-    if is_command "$1"; then
-        exec registry "$@"
+    is_subcommand "$1" || exec "$@"
+    if should_drop_privileges; then
+        exec_unprivileged registry "$@"
     fi
-    exec "$@"
+    exec registry "$@"
+fi
+
+if should_drop_privileges; then
+    fix_ownership
+    # Run this script again as the unprivileged user. The variable prevents a loop if CONSUL_UID is 0.
+    export CONSUL_DISABLE_PERM_MGMT=1
+    exec_unprivileged sh "$0" "$@"
 fi
 shift
 
-dev=
-for word; do
-    case $word in
-        -dev | --dev | -dev=true | --dev=true) dev=yes ;;
+uses_data_dir=yes
+for argument; do
+    case $argument in
+        -dev | --dev | -dev=true | --dev=true | -data-dir* | --data-dir*) uses_data_dir= ;;
         -h | -help | --help) exec registry agent -h ;;
     esac
 done
 
 if [ -n "${CONSUL_CLIENT_INTERFACE-}" ] && [ -z "${CONSUL_CLIENT-}" ]; then
-    CONSUL_CLIENT=-client=$(address "$CONSUL_CLIENT_INTERFACE" CONSUL_CLIENT_INTERFACE)
+    CONSUL_CLIENT=-client=$(interface_address "$CONSUL_CLIENT_INTERFACE" CONSUL_CLIENT_INTERFACE)
 fi
 if [ -n "${CONSUL_BIND_INTERFACE-}" ] && [ -z "${CONSUL_BIND-}" ]; then
-    CONSUL_BIND=-bind=$(address "$CONSUL_BIND_INTERFACE" CONSUL_BIND_INTERFACE)
+    CONSUL_BIND=-bind=$(interface_address "$CONSUL_BIND_INTERFACE" CONSUL_BIND_INTERFACE)
 fi
+if [ -n "$uses_data_dir" ]; then
+    check_data_dir
+fi
+ensure_temp_dir
 
-# Options of the command line come last: they win.
-local_config=
+# Each flag is prepended, so that the flags on the container's command line come last and take precedence.
 if [ -n "${CONSUL_LOCAL_CONFIG-}" ]; then
-    # A file: what -hcl says would win over all options. A reload reads it again.
-    local_config=$(umask 077 && mktemp --suffix=.json) && printf '%s\n' "$CONSUL_LOCAL_CONFIG" >"$local_config" \
-        || fail "CONSUL_LOCAL_CONFIG needs a place for a file: mount a tmpfs at /tmp"
+    # The value is passed as a file, because -hcl would take precedence over all other flags.
+    local_config=$(mktemp --suffix=.json) \
+        || fail "cannot write CONSUL_LOCAL_CONFIG to a file: mount a writable volume at $data_dir or a tmpfs at /tmp"
+    printf '%s\n' "$CONSUL_LOCAL_CONFIG" >"$local_config"
     set -- -config-file "$local_config" "$@"
 fi
-if [ -d "$config" ]; then
-    set -- -config-dir "$config" "$@"
+if [ -d "$config_dir" ]; then
+    set -- -config-dir "$config_dir" "$@"
 fi
 # shellcheck disable=SC2086
 set -- ${CONSUL_BIND-} ${CONSUL_CLIENT-} "$@"
-if [ -z "$dev" ]; then
-    set -- -data-dir "$data" "$@"
+if [ -n "$uses_data_dir" ]; then
+    set -- -data-dir "$data_dir" "$@"
 fi
-set -- registry agent "$@"
-
-user=$(id -u)
-if [ "$user" = 0 ] && [ -z "${CONSUL_DISABLE_PERM_MGMT-}" ]; then
-    user=${CONSUL_UID:-100}
-    group=${CONSUL_GID:-1000}
-    if [ -z "$dev" ]; then
-        mkdir -p "$data"
-        if [ "$(stat -c %u "$data")" != "$user" ]; then
-            chown -R "$user:$group" "$data"
-        fi
-    fi
-    if [ -n "$local_config" ]; then
-        chown "$user:$group" "$local_config"
-    fi
-    if [ -n "${CONSUL_ALLOW_PRIVILEGED_PORTS-}" ]; then
-        set -- --inh-caps +net_bind_service --ambient-caps +net_bind_service "$@"
-    fi
-    exec setpriv --reuid "$user" --regid "$group" --clear-groups "$@"
-fi
-
-if [ -z "$dev" ]; then
-    for file in "$data" "$data"/*; do
-        if [ -e "$file" ] && ! [ -w "$file" ]; then
-            owner=$(stat -c %u "$file")
-            fail "$file belongs to user $owner, and this is user $user, who may not write it:" \
-                "start the container with --user $owner, or give the volume away: chown -R $user"
-        fi
-    done
-fi
-exec "$@"
+exec registry agent "$@"

@@ -1,6 +1,7 @@
 package registry.it.packages;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -10,7 +11,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -18,33 +18,36 @@ import registry.it.Launcher;
 import registry.it.Launcher.Result;
 
 /**
- * The entry script of the container image, without a container: programs that it calls are scripts
- * that print how they were called.
+ * Tests the entry point of the agent image without a container. A script replaces {@code registry}
+ * and prints its arguments to standard output and its credentials to standard error. {@code
+ * dev/images-test.sh} tests the entry point in real containers.
  */
 class EntrypointTest {
     private static final Path SCRIPT =
             Path.of("../packages/container/docker-entrypoint.sh").toAbsolutePath().normalize();
+    private static final String NET_BIND_SERVICE = "0000000000000400";
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
     private final Map<String, String> environment = new HashMap<>();
     private Path data;
     private Path config;
     private Path script;
 
     @BeforeEach
-    void fakePrograms() throws IOException {
-        // Where other users may read it too.
-        script = Files.copy(SCRIPT, folder.resolve("docker-entrypoint.sh"));
-        data = Files.createDirectory(folder.resolve("data"));
-        config = Files.createDirectory(folder.resolve("config"));
-        Path bin = Files.createDirectory(folder.resolve("bin"));
-        program(
+    void installFakePrograms() throws IOException {
+        // Other users may be unable to read the source tree.
+        script = Files.copy(SCRIPT, directory.resolve("docker-entrypoint.sh"));
+        data = Files.createDirectory(directory.resolve("data"));
+        config = Files.createDirectory(directory.resolve("config"));
+        Path bin = Files.createDirectory(directory.resolve("bin"));
+        writeScript(
                 bin.resolve("registry"),
                 """
                 [ "$*" = -h ] && printf 'commands are:\\n    agent  Runs.\\n    kv  Keys.\\n    join  Joins.\\n' && exit
                 printf '<%s>' registry "$@"
+                echo "user=$(id -u):$(id -g) ambient=$(grep CapAmb /proc/$$/status | cut -f2) java=$REGISTRY_JAVA_OPTS" >&2
                 """);
-        program(
+        writeScript(
                 bin.resolve("ip"),
                 """
                 case "$*" in
@@ -52,126 +55,181 @@ class EntrypointTest {
                     '-o -6 addr show dev six scope global') echo '3: six    inet6 fd00::7/64 scope global' ;;
                 esac
                 """);
-        program(bin.resolve("setpriv"), "printf '<%s>' setpriv \"$@\"\n");
         environment.put("PATH", bin + ":" + System.getenv("PATH"));
         environment.put("CONSUL_DATA_DIR", data.toString());
         environment.put("CONSUL_CONFIG_DIR", config.toString());
         environment.put("CONSUL_DISABLE_PERM_MGMT", "1");
     }
 
-    private static void program(Path file, String script) throws IOException {
-        Files.writeString(file, "#!/bin/sh\n" + script);
-        Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwxr-xr-x"));
+    private static void writeScript(Path file, String body) throws IOException {
+        Files.writeString(file, "#!/bin/sh\n" + body);
+        setMode(file, "rwxr-xr-x");
     }
 
-    private Result run(String... words) {
-        var command = new ArrayList<>(List.of("sh", script.toString()));
-        command.addAll(List.of(words));
+    private static void setMode(Path file, String mode) throws IOException {
+        Files.setPosixFilePermissions(file, PosixFilePermissions.fromString(mode));
+    }
+
+    /** Enables the entry point's permission management, or skips the test if it is not root. */
+    private void requireRoot() throws IOException {
+        assumeTrue("root".equals(System.getProperty("user.name")), "only root can switch users");
+        setMode(directory, "rwxr-xr-x");
+        List<String> readScript =
+                List.of("setpriv", "--reuid=1234", "test", "-r", script.toString());
+        assumeTrue(
+                Launcher.run(readScript, Map.of(), "").exit() == 0,
+                "other users cannot read the temporary directory");
+        environment.remove("CONSUL_DISABLE_PERM_MGMT");
+    }
+
+    private Result run(String... arguments) {
+        return runWith(List.of(), arguments);
+    }
+
+    private Result runAsUser1234(String... arguments) {
+        return runWith(
+                List.of("setpriv", "--reuid=1234", "--regid=1234", "--clear-groups"), arguments);
+    }
+
+    private Result runWith(List<String> prefix, String... arguments) {
+        var command = new ArrayList<>(prefix);
+        command.addAll(List.of("sh", script.toString()));
+        command.addAll(List.of(arguments));
         return Launcher.run(command, environment, "");
     }
 
-    /** The words that the agent is started with. */
-    private String agent(String... words) {
-        Result result = run(words);
+    /** Returns the command line that the entry point runs for these arguments. */
+    private String commandLine(String... arguments) {
+        Result result = run(arguments);
         assertThat(result.exit()).as(result.all()).isZero();
         return result.out()
                 .replace("<-config-dir><" + config + ">", "<CONFIG>")
                 .replace("<-data-dir><" + data + ">", "<DATA>");
     }
 
-    @Test
-    void commandsOfComposeFilesWork() {
-        assertThat(agent("agent", "-dev", "-client", "0.0.0.0"))
-                .as("the image's own, also that of Testcontainers")
-                .isEqualTo("<registry><agent><CONFIG><-dev><-client><0.0.0.0>");
-        assertThat(agent("agent", "-server", "-bootstrap-expect=1"))
-                .isEqualTo("<registry><agent><DATA><CONFIG><-server><-bootstrap-expect=1>");
-        assertThat(agent("-server")).isEqualTo("<registry><agent><DATA><CONFIG><-server>");
-        assertThat(agent("consul", "agent", "-server"))
-                .isEqualTo("<registry><agent><DATA><CONFIG><-server>");
-        assertThat(agent()).isEqualTo("<registry><agent><DATA><CONFIG>");
-        assertThat(agent("kv", "get", "a b")).isEqualTo("<registry><kv><get><a b>");
-        assertThat(agent("join", "10.0.0.1"))
-                .as("not the program of this name")
-                .isEqualTo("<registry><join><10.0.0.1>");
-        assertThat(agent("sh", "-c", "echo other")).isEqualTo("other\n");
+    private static Path configFileIn(String commandLine) {
+        return Path.of(commandLine.replaceAll(".*<-config-file><([^>]*)>.*", "$1"));
+    }
+
+    private static Object owner(Path file) throws IOException {
+        return Files.getAttribute(file, "unix:uid");
     }
 
     @Test
-    void variablesBecomeOptions() {
-        environment.put("TMPDIR", folder.toString());
+    void acceptsTheCommandsOfConsulsImage() {
+        assertThat(commandLine("agent", "-dev", "-client", "0.0.0.0"))
+                .isEqualTo("<registry><agent><CONFIG><-dev><-client><0.0.0.0>");
+        assertThat(commandLine("agent", "-server", "-bootstrap-expect=1"))
+                .isEqualTo("<registry><agent><DATA><CONFIG><-server><-bootstrap-expect=1>");
+        assertThat(commandLine("agent", "-data-dir=/other"))
+                .isEqualTo("<registry><agent><CONFIG><-data-dir=/other>");
+        assertThat(commandLine("-server")).isEqualTo("<registry><agent><DATA><CONFIG><-server>");
+        assertThat(commandLine("consul", "agent", "-server"))
+                .isEqualTo("<registry><agent><DATA><CONFIG><-server>");
+        assertThat(commandLine()).isEqualTo("<registry><agent><DATA><CONFIG>");
+        assertThat(commandLine("--version")).isEqualTo("<registry><--version>");
+        assertThat(commandLine("kv", "get", "a b")).isEqualTo("<registry><kv><get><a b>");
+        assertThat(commandLine("join", "10.0.0.1"))
+                .as("the subcommand takes precedence over /usr/bin/join")
+                .isEqualTo("<registry><join><10.0.0.1>");
+        assertThat(commandLine("sh", "-c", "echo other")).isEqualTo("other\n");
+    }
+
+    @Test
+    void convertsEnvironmentVariablesToFlags() {
+        environment.put("TMPDIR", directory.toString());
         environment.put("CONSUL_LOCAL_CONFIG", "{\"datacenter\": \"east 1\"}");
         environment.put("CONSUL_BIND_INTERFACE", "eth0");
         environment.put("CONSUL_CLIENT_INTERFACE", "six");
-        String[] parts = agent("agent", "-server").split("(?<=<-config-file><)|(?=><-server>)");
-        assertThat(parts)
+        String commandLine = commandLine("agent", "-server");
+        assertThat(commandLine)
                 .startsWith(
                         "<registry><agent><DATA><-bind=10.1.2.3><-client=fd00::7><CONFIG><-config-file><")
-                .endsWith("><-server>")
-                .hasSize(3);
-        assertThat(Path.of(parts[1])).hasContent("{\"datacenter\": \"east 1\"}");
+                .endsWith("><-server>");
+        assertThat(configFileIn(commandLine)).hasContent("{\"datacenter\": \"east 1\"}");
+
         environment.put("CONSUL_BIND", "-bind=10.9.9.9");
         environment.remove("CONSUL_CLIENT_INTERFACE");
         environment.remove("CONSUL_LOCAL_CONFIG");
-        assertThat(agent("agent")).isEqualTo("<registry><agent><DATA><-bind=10.9.9.9><CONFIG>");
+        assertThat(commandLine("agent"))
+                .isEqualTo("<registry><agent><DATA><-bind=10.9.9.9><CONFIG>");
     }
 
     @Test
-    void anInterfaceWithoutAnAddressIsNamed() {
+    void failsWhenInterfaceHasNoAddress() {
         environment.put("CONSUL_BIND_INTERFACE", "eth7");
         Result result = run("agent");
         assertThat(result.exit()).isEqualTo(1);
         assertThat(result.err())
-                .isEqualTo(
-                        "docker-entrypoint: CONSUL_BIND_INTERFACE: interface \"eth7\" has no address\n");
+                .contains("CONSUL_BIND_INTERFACE: interface \"eth7\" does not exist or has no");
     }
 
-    /** Root writes everywhere, so that another user has to try. */
     @Test
-    void aFolderOfSomebodyElseIsToldWithWhatHelps() throws IOException {
-        Assumptions.assumeTrue(
-                Launcher.run(List.of("id", "-u"), Map.of(), "").out().equals("0\n"),
-                "only root can be another user");
-        Files.createDirectory(data.resolve("raft"));
-        Launcher.run(List.of("chmod", "755", folder.toString()), Map.of(), "");
-        var command = List.of("/usr/bin/setpriv", "--reuid=1234", "--clear-groups");
-        var reads = new ArrayList<>(command);
-        reads.addAll(List.of("test", "-r", script.toString()));
-        Assumptions.assumeTrue(
-                Launcher.run(reads, Map.of(), "").exit() == 0,
-                "other users don't reach the temporary folder");
-        var words = new ArrayList<>(command);
-        words.addAll(List.of("sh", script.toString(), "agent", "-server"));
-        Result result = Launcher.run(words, environment, "");
+    void keepsTemporaryFilesInDataDirectoryWhenTmpIsNotWritable() {
+        environment.put("TMPDIR", directory.resolve("missing").toString());
+        environment.put("CONSUL_LOCAL_CONFIG", "{}");
+        Path ofPreviousStart = configFileIn(commandLine("agent"));
+
+        Result result = run("agent");
+
+        assertThat(configFileIn(result.out())).hasParent(data.resolve(".tmp")).hasContent("{}");
+        assertThat(result.err()).contains("java=-Djava.io.tmpdir=" + data.resolve(".tmp"));
+        assertThat(ofPreviousStart).doesNotExist();
+    }
+
+    @Test
+    void reportsOwnerWhenDataDirectoryIsNotWritable() throws IOException {
+        requireRoot();
+        Path raft = Files.createDirectory(data.resolve("raft"));
+        Files.createDirectory(data.resolve("lost+found"));
+        Result result = runAsUser1234("agent");
         assertThat(result.exit()).as(result.all()).isEqualTo(1);
         assertThat(result.err())
-                .contains(data + " belongs to user 0, and this is user 1234")
-                .contains("--user 0", "chown -R 1234");
+                .contains("user 1234 cannot write to " + data + ", which is owned by user 0")
+                .contains("chown -R 1234");
 
-        Launcher.run(List.of("chown", "1234", data.toString()), Map.of(), "");
-        assertThat(Launcher.run(words, environment, "").err())
-                .as("what an earlier container has left counts too")
-                .contains(data + "/raft belongs to user 0");
-        Launcher.run(List.of("chown", "-R", "1234", data.toString()), Map.of(), "");
-        assertThat(Launcher.run(words, environment, "").out()).startsWith("<registry><agent>");
+        Files.setAttribute(data, "unix:uid", 1234);
+        assertThat(runAsUser1234("agent").err()).contains("cannot write to " + raft);
+
+        Files.setAttribute(raft, "unix:uid", 1234);
+        assertThat(runAsUser1234("agent").err()).startsWith("user=1234:1234 ");
     }
 
     @Test
-    void rootBecomesTheUserOfConsulsImage() throws IOException {
-        Assumptions.assumeTrue(
-                Launcher.run(List.of("id", "-u"), Map.of(), "").out().equals("0\n"),
-                "only root becomes another user");
-        environment.remove("CONSUL_DISABLE_PERM_MGMT");
-        assertThat(agent("agent", "-server"))
-                .isEqualTo(
-                        "<setpriv><--reuid><100><--regid><1000><--clear-groups>"
-                                + "<registry><agent><DATA><CONFIG><-server>");
-        assertThat(Files.getAttribute(data, "unix:uid")).isEqualTo(100);
-        environment.put("CONSUL_UID", "7");
+    void dropsRootForAgentAndSubcommandsOnly() throws IOException {
+        requireRoot();
+        assertThat(run("agent").err()).startsWith("user=100:1000 ambient=0000000000000000");
+        assertThat(run("kv", "get", "a").err()).startsWith("user=100:1000 ");
+        assertThat(run("id", "-u").out()).isEqualTo("0\n");
+
+        environment.put("CONSUL_UID", "0");
         environment.put("CONSUL_GID", "8");
+        assertThat(run("agent").err()).startsWith("user=0:8 ");
+    }
+
+    @Test
+    void changesOwnerOfDataDirectoryAndOfUnreadableConfigDirectory() throws IOException {
+        requireRoot();
+        Files.setAttribute(data, "unix:uid", 100);
+        Path leftByRoot = Files.createFile(data.resolve("file"));
+        Files.createSymbolicLink(data.resolve(".link"), script);
+        commandLine("agent");
+        assertThat(owner(leftByRoot)).isEqualTo(100);
+        assertThat(owner(script)).as("target of a symbolic link").isEqualTo(0);
+        assertThat(owner(config)).isEqualTo(0);
+
+        setMode(config, "rwx------");
+        commandLine("agent");
+        assertThat(owner(config)).isEqualTo(100);
+    }
+
+    @Test
+    void treatsEmptySwitchesAsSet() throws IOException {
+        requireRoot();
         environment.put("CONSUL_ALLOW_PRIVILEGED_PORTS", "");
-        assertThat(agent("agent")).startsWith("<setpriv><--reuid><7><--regid><8><--clear-groups>");
-        environment.put("CONSUL_ALLOW_PRIVILEGED_PORTS", "1");
-        assertThat(agent("agent")).contains("<--ambient-caps><+net_bind_service><registry>");
+        assertThat(run("agent").err()).startsWith("user=100:1000 ambient=" + NET_BIND_SERVICE);
+
+        environment.put("CONSUL_DISABLE_PERM_MGMT", "");
+        assertThat(run("agent").err()).startsWith("user=0:0 ");
     }
 }

@@ -1,0 +1,88 @@
+# A demonstration cluster: three servers, two backends and HAProxy.
+# It has no encryption and no ACLs, so its ports are published only on localhost. See docs/guides/containers.md.
+#
+#   docker compose up --wait
+#   curl http://localhost:8080/     a backend, through HAProxy
+#   http://localhost:8500/ui/       the web UI
+name: registry
+
+x-agent: &agent
+  # server1 builds this image for all agents.
+  image: registry-agent
+  pull_policy: never
+  mem_limit: 512m
+  healthcheck:
+    test: [CMD, curl, --fail, --silent, "http://127.0.0.1:8500/v1/agent/ready"]
+    interval: 5s
+    start_period: 2m
+
+x-server: &server
+  <<: *agent
+  command: agent -server -bootstrap-expect=3 -ui -client=0.0.0.0 -retry-join=server1 -retry-join=server2 -retry-join=server3
+
+x-client: &client
+  <<: *agent
+  command: agent -retry-join=server1 -retry-join=server2 -retry-join=server3
+
+x-backend: &backend
+  image: docker.io/library/busybox:1.37
+  init: true
+  command: [sh, -c, 'echo "Hello from $$NAME" >/tmp/index.html && exec httpd -f -p 8080 -h /tmp']
+
+services:
+  server1:
+    <<: *server
+    build:
+      context: ../..
+      target: agent
+    hostname: server1
+    ports: ["127.0.0.1:8500:8500", "127.0.0.1:8600:8600/tcp", "127.0.0.1:8600:8600/udp"]
+    volumes: ["server1:/consul/data"]
+  server2:
+    <<: *server
+    hostname: server2
+    volumes: ["server2:/consul/data"]
+  server3:
+    <<: *server
+    hostname: server3
+    volumes: ["server3:/consul/data"]
+
+  # Each backend, and HAProxy, shares the network namespace of its own client agent, like two processes on one host.
+  node1:
+    <<: *client
+    hostname: node1
+    volumes: ["./web.hcl:/consul/config/web.hcl:ro,z"]
+  web1:
+    <<: *backend
+    environment: {NAME: web1}
+    network_mode: service:node1
+  node2:
+    <<: *client
+    hostname: node2
+    volumes: ["./web.hcl:/consul/config/web.hcl:ro,z"]
+  web2:
+    <<: *backend
+    environment: {NAME: web2}
+    network_mode: service:node2
+
+  lb:
+    <<: *client
+    hostname: lb
+    ports: ["127.0.0.1:8080:8080"]
+  haproxy:
+    image: registry-haproxy
+    pull_policy: never
+    build:
+      context: ../..
+      target: haproxy
+    network_mode: service:lb
+    volumes: ["./registry-haproxy.yaml:/etc/registry-haproxy.yaml:ro,z"]
+    healthcheck:
+      test: [CMD, curl, --fail, --silent, "http://127.0.0.1:8080/"]
+      interval: 5s
+      start_period: 2m
+
+volumes:
+  server1:
+  server2:
+  server3:

@@ -1,0 +1,11 @@
+# Registers the backend that runs next to this client agent.
+service {
+  name = "web"
+  port = 8080
+
+  check {
+    http     = "http://127.0.0.1:8080/"
+    interval = "2s"
+    timeout  = "1s"
+  }
+}

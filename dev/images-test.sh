@@ -1,0 +1,139 @@
+#!/usr/bin/env bash
+# Tests the local images registry-agent and registry-haproxy (`make images`) with a container engine.
+#
+#   dev/images-test.sh            runs all tests
+#   dev/images-test.sh compose    runs only the named tests
+#
+# DOCKER selects the engine (default: docker) and COMPOSE the Compose client (default: "$DOCKER compose").
+# The Compose example needs the ports 8080, 8500 and 8600 on localhost.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+read -ra docker <<<"${DOCKER:-docker}"
+read -ra compose <<<"${COMPOSE:-${docker[*]} compose}"
+name=registry-images-test
+compose+=(--project-name "$name" --file deploy/compose/compose.yaml)
+work=$(mktemp -d)
+server=(agent -server -bootstrap-expect=1 -bind=127.0.0.1)
+
+fail() {
+    printf 'images-test: %s\n' "$*" >&2
+    exit 1
+}
+
+remove_agent() {
+    "${docker[@]}" rm --force --volumes "$name" >/dev/null 2>&1 || true
+}
+
+clean_up() {
+    if (($?)); then
+        "${docker[@]}" logs --tail 30 "$name" >&2 || "${compose[@]}" logs --tail 30 >&2 || true
+    fi
+    remove_agent
+    "${compose[@]}" down --volumes >/dev/null 2>&1 || true
+    # The containers leave files that belong to other users.
+    "${docker[@]}" run --rm --network none --volume "$work:/work:z" registry-agent find /work -mindepth 1 -delete
+    rmdir "$work"
+}
+trap clean_up EXIT
+
+# Waits until the command prints $1.
+await() {
+    local expected=$1 deadline=$((SECONDS + 180)) actual
+    shift
+    until actual=$("$@" 2>&1) && [[ $actual == "$expected" ]]; do
+        ((SECONDS < deadline)) || fail "timed out: expected \"$expected\" from \"$*\", found \"$actual\""
+        sleep 1
+    done
+}
+
+in_agent() {
+    "${docker[@]}" exec "$name" "$@"
+}
+
+# Starts a container with the given arguments of `docker run` and waits until the agent is ready.
+start_agent() {
+    "${docker[@]}" run --detach --name "$name" --network none "$@" >/dev/null
+    await 200 in_agent curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:8500/v1/agent/ready
+}
+
+agent_uid() {
+    in_agent sh -c 'grep -lx registry /proc/[0-9]*/comm | sed s/comm/status/ | xargs grep ^Uid: | cut -f2'
+}
+
+test_default_command() {
+    start_agent registry-agent
+    await 100 agent_uid
+    in_agent consul kv put color blue >/dev/null
+    await blue "${docker[@]}" run --rm --network "container:$name" registry-agent kv get color
+    "${docker[@]}" stop "$name" >/dev/null
+    await 0 "${docker[@]}" inspect --format '{{.State.ExitCode}}' "$name"
+}
+
+test_data_dir_owned_by_root() {
+    "${docker[@]}" run --rm --network none --volume "$work:/work:z" registry-agent mkdir -m 755 /work/data
+    start_agent --volume "$work/data:/consul/data:z" registry-agent "${server[@]}"
+    await 100 agent_uid
+}
+
+test_privileged_port() {
+    start_agent --sysctl net.ipv4.ip_unprivileged_port_start=1024 --env CONSUL_ALLOW_PRIVILEGED_PORTS= \
+        registry-agent "${server[@]}" -dns-port=53
+    await 100 agent_uid
+}
+
+test_read_only_with_any_user() {
+    local flags=(--read-only)
+    # Unlike Docker, Podman mounts a writable /tmp in a read-only container by default.
+    [[ ${docker[0]} != *podman ]] || flags+=(--read-only-tmpfs=false)
+    start_agent "${flags[@]}" --user 4711:4711 --cap-drop ALL --security-opt no-new-privileges \
+        --env 'CONSUL_LOCAL_CONFIG={"datacenter": "east"}' registry-agent "${server[@]}"
+    await 4711 agent_uid
+    await '["east"]' in_agent curl -s http://127.0.0.1:8500/v1/catalog/datacenters
+    remove_agent
+    start_agent "${flags[@]}" registry-agent
+}
+
+test_root_without_capabilities() {
+    local output
+    ! output=$("${docker[@]}" run --rm --network none --cap-drop ALL registry-agent 2>&1) || fail "the agent started as root"
+    [[ $output == *"start the container with --user 100:1000"* ]] || fail "unexpected error: $output"
+}
+
+# Prints the backends that respond to ten requests through HAProxy, and the errors of failed requests.
+responding_backends() {
+    for _ in {1..10}; do
+        curl -fsS -m 10 http://127.0.0.1:8080/ 2>&1 || true
+    done | sed 's/^Hello from //' | sort -u | paste -sd ' '
+}
+
+passing_instances() {
+    curl -fsS 'http://127.0.0.1:8500/v1/health/service/web?passing' | jq length
+}
+
+test_compose() {
+    "${compose[@]}" up --detach --no-build >"$work/compose.log" 2>&1 || fail "$(<"$work/compose.log")"
+    await 'web1 web2' responding_backends
+    await 200 curl -s -o /dev/null -w '%{http_code}' http://localhost:8500/ui/
+
+    "${compose[@]}" stop web1 2>/dev/null
+    [[ $(responding_backends) == web2 ]] || fail "requests failed after web1 was stopped"
+    await 1 passing_instances
+    "${compose[@]}" start web1 2>/dev/null
+    await 'web1 web2' responding_backends
+
+    # New containers get new addresses. The servers keep their data.
+    await true curl -s -X PUT -d blue http://127.0.0.1:8500/v1/kv/color
+    "${compose[@]}" down 2>/dev/null
+    "${compose[@]}" up --detach --no-build 2>/dev/null
+    await blue curl -s 'http://127.0.0.1:8500/v1/kv/color?raw'
+    await 'web1 web2' responding_backends
+    await 2 passing_instances
+}
+
+(($#)) || set -- default_command data_dir_owned_by_root privileged_port read_only_with_any_user root_without_capabilities compose
+for test; do
+    "test_$test"
+    remove_agent
+    echo "$test: passed"
+done
