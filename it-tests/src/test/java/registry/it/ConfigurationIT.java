@@ -141,4 +141,38 @@ final class ConfigurationIT {
     private static String get(AgentProcess agent, String path) throws Exception {
         return agent.client().get(path, PATIENCE).text();
     }
+
+    @Test
+    void httpsWithoutCertificateFailsValidationButDoesNotPreventTheStart() {
+        int[] ports = Ports.free(4);
+        var setup =
+                AgentProcess.agent()
+                        .with(
+                                "ports",
+                                Map.of(
+                                        "http",
+                                        -1,
+                                        "serf_wan",
+                                        -1,
+                                        "https",
+                                        ports[0],
+                                        "dns",
+                                        ports[1],
+                                        "serf_lan",
+                                        ports[2],
+                                        "server",
+                                        ports[3]));
+        try (AgentProcess agent = setup.prepare()) {
+            Launcher.Result validation =
+                    agent.cli("validate", agent.folder().resolve("agent.json").toString());
+            assertThat(validation.exit()).isEqualTo(1);
+            assertThat(validation.err())
+                    .contains("HTTPS has no certificate", "set cert_file and key_file");
+
+            agent.spawn();
+            await().atMost(Duration.ofMinutes(2))
+                    .until(() -> agent.log().contains("Consul agent running!"));
+            assertThat(agent.log()).containsPattern("ERROR.*HTTPS has no certificate");
+        }
+    }
 }

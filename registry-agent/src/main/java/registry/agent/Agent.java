@@ -22,6 +22,7 @@ import registry.agent.config.ConfigWatcher;
 import registry.agent.config.LoadedConfig;
 import registry.agent.config.SnapshotAgentConfig;
 import registry.agent.dns.DnsServer;
+import registry.agent.gossip.ConnectivityCheck;
 import registry.agent.http.HttpApi;
 import registry.agent.http.local.AgentControl;
 import registry.agent.local.LocalState;
@@ -106,6 +107,7 @@ public final class Agent implements AgentControl, AutoCloseable {
             Banner.print(System.out, config, agent.node(), agent.data.keyring.isOn());
             AgentLog.configure(config.log());
             loaded.warnings().forEach(warning -> log.warn("{}", warning));
+            loaded.errors().forEach(error -> log.error("{}", error));
             agent.start();
             signals.started(
                     () -> agent.reloadBecause("caught signal: signal=hangup"), agent.metrics::log);
@@ -213,12 +215,17 @@ public final class Agent implements AgentControl, AutoCloseable {
                     .start(() -> reloadBecause("files of the configuration have changed"));
         }
         if (config.node().dataDir() != null) {
-            closer.own(
-                    HostMonitor.start(
-                            data.directory.path(),
-                            cluster.membership::closedPort,
-                            cluster::refusedDatacenter,
-                            found -> cluster.members.announce(MembershipView.WARNING, found)));
+            ConnectivityCheck connectivity = cluster.membership.connectivity();
+            HostMonitor monitor =
+                    closer.own(
+                            HostMonitor.start(
+                                    data.directory.path(),
+                                    connectivity::diagnose,
+                                    cluster::refusedDatacenter,
+                                    found ->
+                                            cluster.members.announce(
+                                                    MembershipView.WARNING, found)));
+            connectivity.onChange(monitor::checkNow);
         }
         // Nothing above may follow the announcement: an agent that fails during startup must not
         // look like a restarted one to the other members.

@@ -46,6 +46,7 @@ record ConfigReloader(
             throw new ApiException(ApiException.Kind.INTERNAL, String.valueOf(e.getMessage()), e);
         }
         read.warnings().forEach(warning -> log.warn("{}", warning));
+        read.errors().forEach(error -> log.error("{}", error));
         AgentConfig next = read.config();
         List<String> waiting = loaded.changesForRestart(read);
         // Another key comes by the keyring's own commands, and then into the file.

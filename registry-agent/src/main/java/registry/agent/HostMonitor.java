@@ -9,7 +9,8 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -18,19 +19,20 @@ import org.slf4j.LoggerFactory;
 import registry.common.os.DiskIo;
 
 /**
- * Looks each minute for what an operator has to mend: a full disk, a Consul that takes this agent's
- * place when the machine boots, a closed port, or a datacenter that refuses this one.
+ * Periodically looks for problems that an operator has to fix: a full disk, a Consul that replaces
+ * this agent at the next boot, blocked gossip traffic, or a datacenter that rejects this one.
  *
- * @param thread looks until it is interrupted
+ * @param thread runs the checks until it is interrupted
+ * @param wakeUps ends the pause between two runs early
  */
-record HostMonitor(Thread thread) implements AutoCloseable {
+record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(HostMonitor.class);
     private static final Duration PAUSE = Duration.ofMinutes(1);
     private static final Path UNITS = Path.of("/etc/systemd/system");
     private static final int MOST_PERCENT = 90;
 
     /**
-     * @param port which one a firewall closes
+     * @param port describes a problem with the gossip port; may block
      * @param datacenter why another one can't be reached
      * @param tell gets all warnings whenever they have changed, by kind
      */
@@ -39,6 +41,7 @@ record HostMonitor(Thread thread) implements AutoCloseable {
             Supplier<Optional<String>> port,
             Supplier<Optional<String>> datacenter,
             Consumer<Map<String, String>> tell) {
+        var wakeUps = new Semaphore(0);
         return new HostMonitor(
                 Thread.ofVirtual()
                         .name("machine")
@@ -60,9 +63,25 @@ record HostMonitor(Thread thread) implements AutoCloseable {
                                     tell.accept(found);
                                 }
                                 before = found;
-                                LockSupport.parkNanos(PAUSE.toNanos());
+                                pause(wakeUps);
                             }
-                        }));
+                        }),
+                wakeUps);
+    }
+
+    private static void pause(Semaphore wakeUps) {
+        try {
+            if (wakeUps.tryAcquire(PAUSE.toNanos(), TimeUnit.NANOSECONDS)) {
+                wakeUps.drainPermits();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Runs the checks without waiting for the next interval. Does not block. */
+    void checkNow() {
+        wakeUps.release();
     }
 
     /**

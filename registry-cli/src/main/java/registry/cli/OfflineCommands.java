@@ -61,6 +61,10 @@ final class OfflineCommands {
         } catch (ConfigException e) {
             throw new CommandException("Config validation failed: " + e.getMessage());
         }
+        if (!loaded.errors().isEmpty()) {
+            throw new CommandException(
+                    "Config validation failed: " + String.join("\n", loaded.errors()));
+        }
         if (!flags.isOn("quiet")) {
             loaded.warnings().forEach(terminal::complain);
             terminal.say("Configuration is valid!");

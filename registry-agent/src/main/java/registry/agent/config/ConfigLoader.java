@@ -37,6 +37,7 @@ public final class ConfigLoader {
     private final ConfigSources sources;
     private final HostDefaults hostDefaults;
     private final List<String> warnings = new ArrayList<>();
+    private final List<String> errors = new ArrayList<>();
     private final ObjectNode merged = JsonNodeFactory.instance.objectNode();
     private final Map<String, Sourced<ServiceDefinition>> services = new LinkedHashMap<>();
     private final Map<String, Sourced<CheckDefinition>> checks = new LinkedHashMap<>();
@@ -79,7 +80,7 @@ public final class ConfigLoader {
         // Usually a flag of Consul's unit.
         loader.merged.put("data_dir", ".");
         try {
-            loader.load();
+            report.refused().addAll(loader.load().errors());
         } catch (ConfigException e) {
             loader.fault(e);
         }
@@ -115,7 +116,22 @@ public final class ConfigLoader {
                         warnings::add);
         AgentConfig config = binder.bind(definitions);
         refuseForbiddenScripts(config);
-        return new LoadedConfig(config, List.copyOf(warnings), merged);
+        checkHttpsCertificate(config);
+        return new LoadedConfig(config, List.copyOf(warnings), List.copyOf(errors), merged);
+    }
+
+    /**
+     * Reports an HTTPS port without a certificate. Next to a plain HTTP port this is only a
+     * warning, because HashiCorp's Go test helper configures agents that way.
+     */
+    private void checkHttpsCertificate(AgentConfig config) {
+        if (config.https().addresses().isEmpty() || config.https().files().certificate() != null) {
+            return;
+        }
+        boolean hasPlainHttp = config.ports().http() > 0 && !config.http().addresses().isEmpty();
+        (hasPlainHttp ? warnings : errors)
+                .add(
+                        "HTTPS has no certificate and rejects all clients (auto_encrypt does not issue one): create a certificate with \"registry tls cert create -client\" and set cert_file and key_file, or set ports.https to -1 and use ports.http");
     }
 
     private void readAll() {

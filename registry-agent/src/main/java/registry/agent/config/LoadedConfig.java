@@ -7,8 +7,15 @@ import java.util.List;
 import registry.agent.config.Setting.Effect;
 import registry.agent.config.ValueType.Section;
 
-/** {@code settings} has all keys that were set, but services, checks and watches. */
-public record LoadedConfig(AgentConfig config, List<String> warnings, ObjectNode settings) {
+/**
+ * The result of loading all configuration sources.
+ *
+ * @param errors problems that disable a part of the agent. They fail {@code registry validate}, but
+ *     do not prevent the start, because checks and DNS still work
+ * @param settings all keys that were set, except services, checks and watches
+ */
+public record LoadedConfig(
+        AgentConfig config, List<String> warnings, List<String> errors, ObjectNode settings) {
     /** Keys that {@code next} sets otherwise and that a reload does not apply. */
     public List<String> changesForRestart(LoadedConfig next) {
         var changed = new ArrayList<String>();

@@ -93,8 +93,11 @@ final class SourceValidator {
     /** Whether a value asks for anything: false, nothing and numbers below 1 do not. */
     private static boolean asks(JsonNode value) {
         if (value.isContainerNode()) {
+            // In Consul, an empty sidecar_service registers a sidecar with default settings.
+            boolean hasSidecar =
+                    value.hasNonNull("sidecar_service") || value.hasNonNull("SidecarService");
             return value.path("enabled").asBoolean(true)
-                    && value.valueStream().anyMatch(SourceValidator::asks);
+                    && (hasSidecar || value.valueStream().anyMatch(SourceValidator::asks));
         }
         return value.isTextual()
                 ? !value.textValue().isEmpty()

@@ -2,6 +2,7 @@ package registry.agent.gossip;
 
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -42,8 +43,14 @@ class FailureDetector {
     /** A process may still answer while it ends, so it is probed only after this time. */
     private static final long ENDING = 60;
 
-    /** When no heartbeat of a neighbour that answers has come for so long, UDP is blocked. */
-    private static final long UDP_BLOCKED = 10_000;
+    /** How long a neighbor's heartbeats must be missing before its responses to pings count. */
+    private static final long MISSING_HEARTBEAT_TIMEOUT_MILLIS = 10_000;
+
+    /**
+     * How long a neighbor must then respond to pings, still without heartbeats, before this is
+     * reported. After a pause or a partition, a response can arrive just before the next heartbeat.
+     */
+    private static final long MISSING_HEARTBEAT_REPORT_DELAY_MILLIS = 5_000;
 
     private final LocalNode node;
     private final LocalClock clock;
@@ -51,6 +58,9 @@ class FailureDetector {
     private final Map<UUID, ProbeTarget> peers = new LinkedHashMap<>();
     private long nextHeartbeat = Long.MIN_VALUE;
     private long wakeAt;
+
+    /** The neighbor in the last {@link ProtocolAction.HeartbeatsMissing} action. */
+    private @Nullable UUID reportedNeighbor;
 
     FailureDetector(LocalNode node) {
         this.node = node;
@@ -177,10 +187,24 @@ class FailureDetector {
             return;
         }
         nextHeartbeat = clock.now() + HEARTBEAT_INTERVAL;
-        node.lacksUdp =
-                neighbours().stream().anyMatch(peer -> peer.heartbeatAt == ProbeTarget.NEVER);
+        reportMissingHeartbeats();
         neighbours()
                 .forEach(peer -> send(Kind.HEARTBEAT, node.id(), peer.id, peer.id, at, peer.at));
+    }
+
+    /** Reports one neighbor whose heartbeats are missing, preferably a server, or that none is. */
+    private void reportMissingHeartbeats() {
+        MemberRecord neighbor =
+                neighbours().stream()
+                        .filter(peer -> peer.heartbeatsMissing)
+                        .flatMap(peer -> node.table.ofProcess(peer.id).stream())
+                        .max(Comparator.comparing(MemberRecord::server))
+                        .orElse(null);
+        UUID process = neighbor == null ? null : neighbor.process();
+        if (!Objects.equals(process, reportedNeighbor)) {
+            reportedNeighbor = process;
+            node.act(new ProtocolAction.HeartbeatsMissing(neighbor));
+        }
     }
 
     private void probe(ProbeTarget peer) {
@@ -266,8 +290,14 @@ class FailureDetector {
      */
     void onAck(UUID process) {
         ProbeTarget peer = peers.get(process);
-        if (peer != null && peer.isNeighbour && clock.now() - peer.heartbeatAt > UDP_BLOCKED) {
-            peer.heartbeatAt = ProbeTarget.NEVER;
+        if (peer != null
+                && peer.isNeighbour
+                && clock.now() - peer.heartbeatAt > MISSING_HEARTBEAT_TIMEOUT_MILLIS) {
+            peer.firstAckWithoutHeartbeatAt =
+                    Math.min(peer.firstAckWithoutHeartbeatAt, clock.now());
+            peer.heartbeatsMissing =
+                    clock.now() - peer.firstAckWithoutHeartbeatAt
+                            >= MISSING_HEARTBEAT_REPORT_DELAY_MILLIS;
         }
     }
 
@@ -311,6 +341,8 @@ class FailureDetector {
                 ProbeTarget peer = peers.get(source);
                 if (peer != null) {
                     peer.heartbeatAt = clock.now();
+                    peer.firstAckWithoutHeartbeatAt = ProbeTarget.NEVER;
+                    peer.heartbeatsMissing = false;
                 }
             }
             case PING -> {

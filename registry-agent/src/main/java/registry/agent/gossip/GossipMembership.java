@@ -44,6 +44,7 @@ import registry.api.Member;
 import registry.api.Node;
 import registry.common.limit.LogRateLimiter;
 import registry.common.net.IpAddresses;
+import registry.common.os.DurableFiles;
 import registry.common.os.ListenException;
 
 /**
@@ -85,6 +86,7 @@ public final class GossipMembership implements Membership {
     private final RetryJoin seeds;
     private final GossipSockets sockets;
     private final JoinDialer dialer;
+    private final ConnectivityCheck connectivity;
     private final KeyringManager keyrings;
     private final NameConflictResolver nameConflict = new NameConflictResolver();
     private final GossipEventLoop protocol;
@@ -149,11 +151,15 @@ public final class GossipMembership implements Membership {
                         System.currentTimeMillis());
         sockets = new GossipSockets(config.keyring());
         dialer = new JoinDialer(seeds, sockets);
+        connectivity = new ConnectivityCheck(first, table, config.keyring());
         keyrings = new KeyringManager(config.keyring(), config.nodeName());
         node = new LocalNode(first, new LocalClock(GossipEventLoop.now()), table, new Random());
         protocol =
                 new GossipEventLoop(config, new MembershipProtocol(node, nameConflict), this::act);
-        sockets.onIdentityProbe(this::respondToProbe);
+        sockets.onIdentityProbe(request ->
+                request.indirect()
+                        ? connectivity.probeMember(request.expected().nodeId())
+                        : respondToProbe(request.expected()));
         closing.push(chores::shutdownNow);
         closing.push(memberFileWriter::shutdownNow);
         closing.push(keyrings);
@@ -304,11 +310,23 @@ public final class GossipMembership implements Membership {
                 || GossipEventLoop.now() - lastJoinAttempt >= backoffMillis) {
             contactSeeds();
         }
-        if (!others.isEmpty() && ownRecord().state() == State.ALIVE && seeds.remember(others)) {
-            memberFileWriter.execute(seeds::write);
+        if (!others.isEmpty()
+                && ownRecord().state() == State.ALIVE
+                && (seeds.remember(others) || config.keyring().isProvisional())) {
+            memberFileWriter.execute(this::persistJoin);
         }
         long pause = Math.min(Math.min(backoffMillis, limit), ALONE_RETRY_MILLIS);
         later(() -> joinAgain(Math.min(2 * backoffMillis, limit)), pause);
+    }
+
+    /** Saves the current members, and records that they have accepted this node's key. Blocks. */
+    private void persistJoin() {
+        seeds.write();
+        try {
+            config.keyring().confirm();
+        } catch (IOException e) {
+            log.warn("failed to confirm the keyring file: error=\"{}\"", DurableFiles.explain(e));
+        }
     }
 
     private void contactSeeds() {
@@ -431,6 +449,8 @@ public final class GossipMembership implements Membership {
                             first.datacenter());
                 }
             }
+            case ProtocolAction.HeartbeatsMissing(MemberRecord neighbor) ->
+                    connectivity.setSilentNeighbor(neighbor);
             case ProtocolAction.Announced _ -> announced.complete(null);
             case ProtocolAction.Left left -> hasLeft.complete(null);
             case ProtocolAction.GiveUp why -> fatal.complete(why.reason());
@@ -615,11 +635,8 @@ public final class GossipMembership implements Membership {
         return events;
     }
 
-    /** What an operator has to open, where a firewall keeps datagrams away. */
-    public Optional<String> closedPort() {
-        String text =
-                "no UDP from other members, though they answer: open port %d for TCP and UDP, in both directions";
-        return node.lacksUdp ? Optional.of(text.formatted(config.port())) : Optional.empty();
+    public ConnectivityCheck connectivity() {
+        return connectivity;
     }
 
     /** What this node says of itself. */

@@ -22,9 +22,6 @@ final class LocalNode {
     final MemberTable table;
     final RandomGenerator random;
 
-    /** Whether heartbeats of a neighbour that answers do not come. Any thread may read it. */
-    volatile boolean lacksUdp;
-
     /** The process that has this node's name or ID and has run longer. Any thread may read it. */
     volatile @Nullable MemberRecord olderRival;
 

@@ -23,8 +23,14 @@ final class ProbeTarget {
 
     boolean wasHeard;
 
-    /** When its last heartbeat came, by UDP; {@link #NEVER} once it answers and none come. */
+    /** When the last heartbeat arrived over UDP. */
     long heartbeatAt;
+
+    /** When the process first responded to a ping while its heartbeats were overdue. */
+    long firstAckWithoutHeartbeatAt = NEVER;
+
+    /** Whether the process keeps responding to pings although its heartbeats do not arrive. */
+    boolean heartbeatsMissing;
 
     /** When to probe it though it is not silent yet. */
     long suspectAt = NEVER;

@@ -2,6 +2,7 @@ package registry.agent.gossip;
 
 import java.net.InetSocketAddress;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** What {@link MembershipProtocol} wants to be done; {@link GossipEventLoop} does it. */
 sealed interface ProtocolAction {
@@ -43,6 +44,13 @@ sealed interface ProtocolAction {
 
     /** The member table has changed. */
     record Changed() implements ForAgent {}
+
+    /**
+     * The heartbeats of a neighbor do not arrive, although the neighbor responds to pings.
+     *
+     * @param neighbor null when the heartbeats of all neighbors arrive again
+     */
+    record HeartbeatsMissing(@Nullable MemberRecord neighbor) implements ForAgent {}
 
     /** This node's name or id is another's: it can't go on. */
     record GiveUp(String reason) implements ForAgent {}

@@ -696,6 +696,7 @@ class ConfigLoaderTest {
                 "{\"atlas_join\": true, \"atlas_token\": \"x\"} | atlas_join, atlas_token have no effect: there is no Atlas any more",
                 "{\"retry_join_ec2\": {\"tag_key\": \"a\"}} | retry_join_ec2 has no effect: nodes are not looked up in a cloud; name servers in retry_join",
                 "{\"snapshot_agent\": {\"login\": {\"auth_method\": \"a\"}}} | snapshot_agent.login has no effect: the leader saves snapshots by itself",
+                "{\"service\": {\"name\": \"a\", \"connect\": {\"sidecar_service\": {}}}} | service.connect has no effect: there is no service mesh",
                 "{\"service\": {\"name\": \"a\", \"connect\": {\"sidecar_service\": {\"port\": 1}}}} | service.connect has no effect: there is no service mesh"
             })
     void settingsWithoutEffectAreTakenWithAWarning(String file, String warning)
@@ -1022,5 +1023,27 @@ class ConfigLoaderTest {
         assertThat(sources.config().dns().addresses()).containsExactly("127.0.0.1");
         assertThat(sources.warnings())
                 .containsExactly("client_addr is empty: http listens nowhere");
+    }
+
+    @Test
+    void httpsWithoutCertificateIsAnErrorOnlyWhenThereIsNoPlainHttpPort() throws ConfigException {
+        sources.file(
+                "a.json",
+                "{\"ca_file\": \"/ca\", \"auto_encrypt\": {\"tls\": true}, \"ports\": {\"https\": 8501}}");
+        assertThat(sources.warnings())
+                .singleElement()
+                .asString()
+                .startsWith("HTTPS has no certificate");
+        assertThat(sources.load().errors()).isEmpty();
+
+        sources.file("b.json", "{\"ports\": {\"http\": -1}}");
+        assertThat(sources.warnings()).isEmpty();
+        assertThat(sources.load().errors())
+                .singleElement()
+                .asString()
+                .contains("set cert_file and key_file");
+
+        sources.file("c.json", "{\"cert_file\": \"/cert\", \"key_file\": \"/key\"}");
+        assertThat(sources.load().errors()).isEmpty();
     }
 }

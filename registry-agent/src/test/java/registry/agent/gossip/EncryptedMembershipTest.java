@@ -2,6 +2,7 @@ package registry.agent.gossip;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 import static registry.agent.gossip.TestNode.awaitAll;
 import static registry.agent.gossip.TestNode.awaitStatus;
 import static registry.agent.gossip.TestNode.freePort;
@@ -9,8 +10,12 @@ import static registry.agent.gossip.TestNode.node;
 import static registry.agent.gossip.TestNode.start;
 
 import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.api.Member;
@@ -22,7 +27,11 @@ class EncryptedMembershipTest {
     private static final String TWO = "i0P+gFTkLPg0h53eNYjydg==";
 
     private static Keyring ring(String key) throws IOException {
-        return Keyring.of(new Keyring.Config(key, true, true, false, true, List.of()), null);
+        return ring(key, null);
+    }
+
+    private static Keyring ring(String key, @Nullable Path file) throws IOException {
+        return Keyring.of(new Keyring.Config(key, true, true, false, true, List.of()), file);
     }
 
     @Test
@@ -65,5 +74,22 @@ class EncryptedMembershipTest {
                     .containsEntry("n2", "Keyring is empty (encryption not enabled)");
             assertThat(lenient.keys()).containsExactly(ONE);
         }
+    }
+
+    @Test
+    void correctedKeyTakesEffectOnlyBeforeFirstJoin(@TempDir Path directory) throws Exception {
+        Path file = directory.resolve("local.keyring");
+        int first = freePort();
+        TestNode newcomer = node("n2", freePort(), first);
+        try (var n1 = start(node("n1", first).with(ring(ONE)))) {
+            start(newcomer.with(ring(TWO, file))).close();
+
+            Keyring corrected = ring(ONE, file);
+            try (var n2 = start(newcomer.with(corrected))) {
+                awaitAll(List.of(n1, n2), 2);
+                await().atMost(Duration.ofSeconds(60)).until(() -> !corrected.isProvisional());
+            }
+        }
+        assertThat(ring(TWO, file).keys()).containsExactly(ONE);
     }
 }

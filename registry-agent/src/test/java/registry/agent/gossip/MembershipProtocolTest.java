@@ -7,8 +7,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -155,9 +157,12 @@ class MembershipProtocolTest {
         LocalNode node = node(self);
         MembershipProtocol protocol = protocol(node);
         protocol.step(2, new ProtocolEvent.Message(id, GossipMessage.of(other, 2, List.of())));
+        Map<Long, ProtocolAction> reports = new TreeMap<>();
         for (long now = protocol.wakeAt(); now < 40_000; now = protocol.wakeAt()) {
             for (ProtocolAction output : protocol.step(now, new ProtocolEvent.Tick(now))) {
-                if (output instanceof ProtocolAction.Ping) {
+                if (output instanceof ProtocolAction.HeartbeatsMissing) {
+                    reports.put(now, output);
+                } else if (output instanceof ProtocolAction.Ping) {
                     protocol.step(now, new ProtocolEvent.Ping(id, false));
                 } else if (answersPass
                         && output instanceof ProtocolAction.Send(Datagram datagram, var to)
@@ -166,11 +171,12 @@ class MembershipProtocolTest {
                 }
             }
         }
-        assertThat(node.lacksUdp).isTrue();
+        assertThat(reports.values()).containsExactly(new ProtocolAction.HeartbeatsMissing(other));
+        assertThat(reports.keySet()).allMatch(time -> time > 15_000 && time < 25_000);
         var heartbeat =
                 new Datagram(Kind.HEARTBEAT, id, self.process(), self.process(), other.at());
         protocol.step(40_000, new ProtocolEvent.Packet(heartbeat, other.at()));
-        protocol.step(41_000, new ProtocolEvent.Tick(41_000));
-        assertThat(node.lacksUdp).isFalse();
+        assertThat(protocol.step(41_000, new ProtocolEvent.Tick(41_000)))
+                .contains(new ProtocolAction.HeartbeatsMissing(null));
     }
 }

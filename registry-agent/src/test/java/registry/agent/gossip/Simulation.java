@@ -492,6 +492,7 @@ final class Simulation {
             case ProtocolAction.Deliver delivered -> {}
             case ProtocolAction.Left _,
                     ProtocolAction.Announced _,
+                    ProtocolAction.HeartbeatsMissing _,
                     ProtocolAction.JoinResponse _,
                     ProtocolAction.WrongDatacenter _ -> {}
             case ProtocolAction.Changed changed -> judge(process);

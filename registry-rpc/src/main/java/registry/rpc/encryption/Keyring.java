@@ -30,6 +30,9 @@ public final class Keyring {
     private final List<Consumer<GossipKey>> onRemoval = new CopyOnWriteArrayList<>();
     private volatile List<GossipKey> keys;
 
+    /** Whether the keyring file holds only a configured key that no other member has accepted. */
+    private volatile boolean provisional;
+
     /**
      * What is configured.
      *
@@ -54,29 +57,70 @@ public final class Keyring {
     }
 
     /**
-     * The ring of the file or, where there is none, of the configured key, which is then written.
+     * Opens the keyring file, or creates it with the configured key.
      *
-     * @param file a JSON list of keys, where the configuration lets it be kept; null: in memory
-     *     only
-     * @throws IOException for the user: when the file holds something else, or a key is required
-     *     and there is none
+     * <p>The file takes precedence over the configuration, because keys are rotated at run time.
+     * The exception is a {@linkplain #confirm provisional} file, whose key may simply be wrong.
+     *
+     * @param file a JSON list of keys; null to keep the keyring only in memory
+     * @throws IOException if the file is invalid, or a key is required and there is none
      */
     public static Keyring of(Config config, @Nullable Path file) throws IOException {
         Path kept = config.keyringFile() ? file : null;
         List<GossipKey> keys = kept != null && Files.exists(kept) ? read(kept) : List.of();
+        boolean provisional = kept != null && isProvisional(kept, keys);
         String encrypt = config.encrypt();
-        if (keys.isEmpty() && !encrypt.isEmpty()) {
+        if (!encrypt.isEmpty() && (keys.isEmpty() || provisional)) {
             keys = List.of(GossipKey.of(encrypt));
             write(kept, keys);
+            if (kept != null) {
+                DurableFiles.replace(provisionalMarker(kept), fingerprint(keys));
+                provisional = true;
+            }
         }
         if (config.required() && keys.isEmpty()) {
             throw new IOException(
                     "encrypt_verify_incoming or encrypt_verify_outgoing is set, but there is no key: set encrypt (\"registry keygen\" makes one), or remove both");
         }
         if (!encrypt.isEmpty() && !keys.getFirst().equals(GossipKey.of(encrypt))) {
-            log.warn("encrypt is not the primary key of the keyring, which is used: file={}", file);
+            log.warn(
+                    "encrypt is ignored because the keyring file has a different primary key; to use encrypt, stop the agent and delete the file: file={}",
+                    file);
         }
-        return new Keyring(keys, keys.isEmpty() ? null : kept, config);
+        var keyring = new Keyring(keys, keys.isEmpty() ? null : kept, config);
+        keyring.provisional = provisional;
+        return keyring;
+    }
+
+    private static Path provisionalMarker(Path file) {
+        return file.resolveSibling(file.getFileName() + ".provisional");
+    }
+
+    /** Identifies the keys, so that the marker does not apply to a file that was edited since. */
+    private static byte[] fingerprint(List<GossipKey> keys) {
+        return Json.write(keys.stream().map(GossipKey::id).toList());
+    }
+
+    private static boolean isProvisional(Path file, List<GossipKey> keys) throws IOException {
+        Path marker = provisionalMarker(file);
+        return Files.exists(marker) && Arrays.equals(Files.readAllBytes(marker), fingerprint(keys));
+    }
+
+    /** Returns whether {@link #confirm} still has to be called. */
+    public boolean isProvisional() {
+        return provisional;
+    }
+
+    /**
+     * Records that this node has joined other members with its key. Until this is called or the
+     * keys are changed, the keyring file is provisional: a different configured key replaces it at
+     * the next start. Blocks on disk I/O.
+     */
+    public synchronized void confirm() throws IOException {
+        if (provisional && file != null) {
+            Files.deleteIfExists(provisionalMarker(file));
+            provisional = false;
+        }
     }
 
     /** Encrypts nothing. */
@@ -192,6 +236,7 @@ public final class Keyring {
     }
 
     private void change(List<GossipKey> next) throws IOException {
+        confirm();
         write(file, next);
         keys = List.copyOf(next);
     }

@@ -10,6 +10,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.common.os.DurableFiles;
 
 class KeyringTest {
     private static final String ONE = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
@@ -77,8 +78,7 @@ class KeyringTest {
     @Test
     void aKeyThatCannotBeKeptIsNotInstalled() throws IOException {
         Keyring ring = open(ONE);
-        Files.delete(file());
-        Files.delete(file().getParent());
+        DurableFiles.deleteTree(file().getParent());
         Files.writeString(file().getParent(), "in the way");
         assertThatThrownBy(() -> ring.install(TWO)).isInstanceOf(IOException.class);
         assertThat(ring.keys()).containsExactly(ONE);
@@ -95,5 +95,24 @@ class KeyringTest {
     @Test
     void aKeyIsNeverShownWhereItMayBeLogged() {
         assertThat(GossipKey.of(ONE).toString()).doesNotContain(ONE.substring(0, 8));
+    }
+
+    @Test
+    void correctedKeyReplacesFileUntilKeyIsConfirmed() throws IOException {
+        open(TWO);
+        assertThat(open("").keys()).as("encrypt is needed only once").containsExactly(TWO);
+        Keyring corrected = open(ONE);
+        assertThat(corrected.keys()).containsExactly(ONE);
+
+        corrected.confirm();
+
+        assertThat(open(TWO).keys()).containsExactly(ONE);
+    }
+
+    @Test
+    void fileThatWasEditedTakesPrecedenceWithoutConfirmation() throws IOException {
+        open(ONE);
+        Files.writeString(file(), "[\"" + TWO + "\"]");
+        assertThat(open(ONE).keys()).containsExactly(TWO);
     }
 }

@@ -116,7 +116,7 @@ final class GossipSocket extends Socket {
                         "its address is in no network of serf_lan_allowed_cidrs");
             }
             Session admitted = answer();
-            IdentityProbe.Identity probed =
+            IdentityProbe.Request probed =
                     admitted == null ? null : IdentityProbe.read(admitted.in());
             if (admitted == null || (probed == null && !hasGreeted(admitted.in()))) {
                 throw new IOException("not a member, or only a probe");

@@ -25,8 +25,10 @@ import registry.server.membership.MembershipView.ProbeResult;
  * <p>The probe changes neither member table. A server that was restored from a production snapshot
  * can therefore probe production nodes without joining them.
  *
+ * <p>An indirect probe asks the receiver to probe the node and to return the result.
+ *
  * <pre>
- * client   gossip handshake, if it encrypts; "RGID", node ID, datacenter, cluster ID
+ * client   gossip handshake, if it encrypts; "RGID", node ID, datacenter, cluster ID, indirect
  * server   "RGID", the name of the {@link ProbeResult}
  * </pre>
  */
@@ -34,6 +36,7 @@ public final class IdentityProbe {
     private static final byte[] MAGIC = "RGID".getBytes(StandardCharsets.US_ASCII);
     private static final int CONNECT_TIMEOUT_MILLIS = 1_500;
     private static final Duration TOTAL_TIMEOUT = Duration.ofSeconds(3);
+    private static final Duration INDIRECT_TIMEOUT = TOTAL_TIMEOUT.multipliedBy(2);
 
     /**
      * The identity of a node.
@@ -50,17 +53,36 @@ public final class IdentityProbe {
         }
     }
 
+    /**
+     * A probe as it is sent.
+     *
+     * @param indirect whether the receiver is asked to probe the expected node, instead of being it
+     */
+    public record Request(Identity expected, boolean indirect) {}
+
     /** The local node's side of a probe. */
     public interface Responder {
-        ProbeResult respondTo(Identity expected);
+        ProbeResult respondTo(Request request);
     }
 
     private IdentityProbe() {}
 
     /** Probes an address. Blocks for three seconds at most. */
     public static ProbeResult send(InetSocketAddress address, Identity expected, Keyring keyring) {
+        return send(address, new Request(expected, false), keyring, TOTAL_TIMEOUT);
+    }
+
+    /** Asks the member at {@code relay} to probe another member. Blocks for six seconds at most. */
+    public static ProbeResult sendIndirect(
+            InetSocketAddress relay, Identity expected, Keyring keyring) {
+        return send(relay, new Request(expected, true), keyring, INDIRECT_TIMEOUT);
+    }
+
+    private static ProbeResult send(
+            InetSocketAddress address, Request request, Keyring keyring, Duration timeout) {
+        Identity expected = request.expected();
         try (var socket = new Socket()) {
-            GossipSockets.later(TOTAL_TIMEOUT, () -> IOUtils.closeQuietly(socket));
+            GossipSockets.later(timeout, () -> IOUtils.closeQuietly(socket));
             socket.connect(address, CONNECT_TIMEOUT_MILLIS);
             Session session =
                     keyring.speaksPlain()
@@ -78,6 +100,7 @@ public final class IdentityProbe {
             out.writeUTF(expected.nodeId());
             out.writeUTF(expected.datacenter());
             out.writeUTF(expected.clusterId());
+            out.writeBoolean(request.indirect());
             out.flush();
             var in = new DataInputStream(session.in());
             return Arrays.equals(in.readNBytes(MAGIC.length), MAGIC)
@@ -91,14 +114,15 @@ public final class IdentityProbe {
     }
 
     /** Reads a probe, or returns null and consumes nothing if the connection is not one. */
-    static @Nullable Identity read(InputStream stream) throws IOException {
+    static @Nullable Request read(InputStream stream) throws IOException {
         stream.mark(MAGIC.length);
         if (!Arrays.equals(stream.readNBytes(MAGIC.length), MAGIC)) {
             stream.reset();
             return null;
         }
         var in = new DataInputStream(stream);
-        return new Identity(in.readUTF(), in.readUTF(), in.readUTF());
+        return new Request(
+                new Identity(in.readUTF(), in.readUTF(), in.readUTF()), in.readBoolean());
     }
 
     static void respond(Session session, ProbeResult result) throws IOException {

@@ -23,10 +23,6 @@ final class HttpsCertificates {
      */
     HttpsCertificates(Https config) throws IOException {
         loaded = config.files().load(TlsFiles.Trust.CA);
-        if (loaded.certificate() == null) {
-            LOG.warn(
-                    "HTTPS has no certificate and refuses all clients: set cert_file and key_file");
-        }
         // An agent that is started again must not fail because of a date.
         loaded.fault(Instant.now())
                 .ifPresent(fault -> LOG.warn("HTTPS: {}: clients will refuse it; {}", fault, CURE));

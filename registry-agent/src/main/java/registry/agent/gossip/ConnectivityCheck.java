@@ -1,0 +1,103 @@
+package registry.agent.gossip;
+
+import java.util.Objects;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import registry.agent.gossip.encryption.IdentityProbe;
+import registry.agent.gossip.encryption.IdentityProbe.Identity;
+import registry.common.net.IpAddresses;
+import registry.rpc.encryption.Keyring;
+import registry.server.membership.MembershipView.ProbeResult;
+
+/**
+ * Finds out why a neighbor's heartbeats do not arrive although the neighbor is alive. Thread-safe.
+ *
+ * <p>Gossip uses a TCP connection in both directions, regardless of which member opened it. A
+ * member with an unreachable advertised address therefore stays alive, and has the same symptom as
+ * one behind a firewall that blocks UDP. New TCP connections tell the causes apart:
+ *
+ * <ol>
+ *   <li>This node probes the neighbor. A failure means that the neighbor's address is unreachable.
+ *   <li>The neighbor probes this node. A failure means that this node's address is unreachable.
+ *   <li>If TCP works in both directions, UDP is blocked.
+ * </ol>
+ */
+public final class ConnectivityCheck {
+    private final MemberRecord self;
+    private final MemberTable table;
+    private final Keyring keyring;
+    private volatile @Nullable MemberRecord silentNeighbor;
+    private volatile Runnable listener = () -> {};
+
+    ConnectivityCheck(MemberRecord self, MemberTable table, Keyring keyring) {
+        this.self = self;
+        this.table = table;
+        this.keyring = keyring;
+    }
+
+    /**
+     * Sets the listener that runs when the result of {@link #diagnose} may have changed. It must
+     * not block.
+     */
+    public void onChange(Runnable listener) {
+        this.listener = listener;
+    }
+
+    /** Sets the neighbor whose heartbeats are missing, or null if there is none. */
+    void setSilentNeighbor(@Nullable MemberRecord neighbor) {
+        silentNeighbor = neighbor;
+        listener.run();
+    }
+
+    /**
+     * Returns a description of the problem and its fix, or empty if all heartbeats arrive. Blocks
+     * for several seconds if an address is unreachable.
+     */
+    public Optional<String> diagnose() {
+        MemberRecord neighbor = silentNeighbor;
+        if (neighbor == null) {
+            return Optional.empty();
+        }
+        if (probe(neighbor) != ProbeResult.RUNNING) {
+            return Optional.of(unreachable(neighbor, self));
+        }
+        ProbeResult fromNeighbor =
+                IdentityProbe.sendIndirect(
+                        Objects.requireNonNull(neighbor.at()), identity(self), keyring);
+        if (fromNeighbor != ProbeResult.RUNNING) {
+            return Optional.of(unreachable(self, neighbor));
+        }
+        return Optional.of(
+                "UDP is blocked: heartbeats from %s do not arrive at %s, although TCP works; open port %d for UDP in both directions"
+                        .formatted(neighbor.name(), address(self), self.port()));
+    }
+
+    /**
+     * Probes a member on behalf of another node. The address comes from the member table, so a
+     * requester cannot make this node connect to an arbitrary host. Blocks.
+     */
+    ProbeResult probeMember(String nodeId) {
+        return table.all().stream()
+                .filter(member -> member.lives() && member.id().equals(nodeId))
+                .findFirst()
+                .map(this::probe)
+                .orElse(ProbeResult.NOT_FOUND);
+    }
+
+    private ProbeResult probe(MemberRecord member) {
+        return IdentityProbe.send(Objects.requireNonNull(member.at()), identity(member), keyring);
+    }
+
+    private static Identity identity(MemberRecord member) {
+        return new Identity(member.id(), member.datacenter(), "");
+    }
+
+    private static String unreachable(MemberRecord target, MemberRecord source) {
+        return "advertised address is unreachable: %s cannot connect to %s at %s; set advertise_addr on %2$s to an address that the other nodes can reach, or allow TCP and UDP traffic to that address"
+                .formatted(source.name(), target.name(), address(target));
+    }
+
+    private static String address(MemberRecord member) {
+        return IpAddresses.withPort(member.address(), member.port());
+    }
+}
