@@ -293,6 +293,8 @@ class PermissionsTest {
                         .filter(rule -> !rule.startsWith(resource))
                         .filter(rule -> !need.equals(WEB) || !rule.startsWith("node"))
                         .filter(rule -> !need.equals(NODE) || !rule.startsWith("service"))
+                        // acl:write also shows all prepared queries.
+                        .filter(rule -> !resource.equals("query") || !rule.startsWith("acl"))
                         .collect(Collectors.joining("\n"));
         return need.contains("{")
                 ? others
@@ -525,6 +527,47 @@ class PermissionsTest {
             Case tokens = reads("GET /v1/acl/tokens", "", "", List.of());
             assertThat(isGranted(test, tokens, "")).isFalse();
             assertThat(isGranted(test, writes("PUT /v1/acl/token", "", "{}"), "")).isFalse();
+        }
+    }
+
+    @Test
+    void sessionPermissionSufficesOnlyForQueryWithoutName() {
+        try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
+            TokenContext.as(ALL, () -> fill(test));
+            String body = "{\"Name\":\"%s\",\"Session\":\"%s\",\"Service\":{\"Service\":\"web\"}}";
+            String ownsSession = rule("session", "node1", "write");
+            Case unnamed = writes("POST /v1/query", "", body.formatted("", session));
+            Case named = writes("POST /v1/query", "", body.formatted("other", session));
+
+            assertThat(isGranted(test, unnamed, "")).isFalse();
+            assertThat(isGranted(test, unnamed, rule("session", "node2", "write"))).isFalse();
+            assertThat(isGranted(test, named, ownsSession)).isFalse();
+            String created = TokenContext.as(ownsSession, () -> unnamed.ask().apply(test));
+            Case delete =
+                    writes(
+                            "DELETE /v1/query/",
+                            Json.tree(created.getBytes(UTF_8)).path("ID").asText(),
+                            "");
+            assertThat(isGranted(test, delete, "")).isFalse();
+            assertThat(isGranted(test, delete, ownsSession)).isTrue();
+
+            String replaceNamed = body.formatted("", session);
+            assertThat(isGranted(test, writes("PUT /v1/query/", query, replaceNamed), ownsSession))
+                    .isFalse();
+        }
+    }
+
+    @Test
+    void aclWriteShowsNamedQueries() {
+        try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
+            TokenContext.as(ALL, () -> fill(test));
+            for (Case read :
+                    List.of(
+                            reads("GET /v1/query", "", "find", List.of()),
+                            reads("GET /v1/query/", query, "find", List.of()))) {
+                assertThat(isGranted(test, read, "acl = \"read\"")).isFalse();
+                assertThat(isGranted(test, read, "acl = \"write\"")).isTrue();
+            }
         }
     }
 }

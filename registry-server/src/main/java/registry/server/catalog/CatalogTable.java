@@ -84,6 +84,17 @@ public final class CatalogTable {
                 .orElse(null);
     }
 
+    /** Returns the only node whose ID starts with the prefix, ignoring case, or else null. */
+    static @Nullable Node nodeByIdPrefix(StateView state, String prefix) {
+        List<Node> matches =
+                state.table(NODES).rows().values().stream()
+                        .filter(node ->
+                                node.id().regionMatches(true, 0, prefix, 0, prefix.length()))
+                        .limit(2)
+                        .toList();
+        return matches.size() == 1 ? matches.getFirst() : null;
+    }
+
     public static @Nullable Instance instance(StateView state, String node, String id) {
         return state.get(INSTANCES, Keys.join(Keys.fold(node), Keys.fold(id)));
     }

@@ -22,10 +22,13 @@ import registry.rpc.ServerRequest;
 import registry.server.acl.policy.Authorizer;
 import registry.server.acl.policy.Permission;
 import registry.server.acl.policy.Resource;
+import registry.server.catalog.CatalogTable;
 import registry.server.raft.Consensus;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ServerRoute;
+import registry.server.session.SessionRow;
+import registry.server.session.SessionTable;
 import registry.server.state.Keys;
 import registry.server.state.State;
 
@@ -87,7 +90,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
 
     ApiResponse create(State state, Authorizer caller, ServerRequest request) {
         PreparedQuery query = query(request);
-        mayWrite(caller, query, query.name());
+        mayWrite(state, caller, query, query.name());
         if (!query.id().isEmpty()) {
             throw ApiException.refused("ID must be empty when creating a new prepared query");
         }
@@ -99,7 +102,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
 
     ApiResponse update(State state, Authorizer caller, ServerRequest request) {
         PreparedQuery query = query(request);
-        mayWrite(caller, query, query.name());
+        mayWrite(state, caller, query, query.name());
         String id = known(state, caller, request);
         check(query);
         proposer.propose(new QueryOp.Update(query.withId(id)));
@@ -117,12 +120,23 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     }
 
     /**
+     * Requires permission to create, change or delete a query.
+     *
+     * <p>A query without a name is private to its session, and Consul requires no permission for
+     * it. Here the permission to write that session is enough, so that the application that owns
+     * the session needs nothing else but an anonymous client cannot fill the store.
+     *
      * @param asked how the request names the query
      */
-    private static void mayWrite(Authorizer caller, PreparedQuery query, String asked) {
+    private static void mayWrite(
+            State state, Authorizer caller, PreparedQuery query, String asked) {
         Permission right = Permission.write(Resource.QUERY, query.name());
+        SessionRow session = state.get(SessionTable.SESSIONS, query.session());
         if (query.isTemplate()) {
             caller.requireBelow(right, asked);
+        } else if (query.name().isEmpty() && session != null) {
+            String node = CatalogTable.spelled(state, session.session().node());
+            caller.requireEither(Permission.write(Resource.SESSION, node), right, asked);
         } else {
             caller.require(right, asked);
         }
@@ -136,7 +150,7 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
         String id = Keys.fold(request.name());
         PreparedQuery known = QueryTable.get(state, id);
         if (known != null) {
-            mayWrite(caller, known, id);
+            mayWrite(state, caller, known, id);
         }
         Keys.requireUuid(id, "Prepared Query lookup failed: failed prepared query lookup");
         return QueryTable.required(state, id).id();
@@ -195,11 +209,12 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
                                 .toList());
     }
 
-    /** Queries without a name are listed only for those who manage access control. */
+    /** Returns whether a query is listed. As in Consul, {@code acl:write} lists all queries. */
     private static boolean isListed(Authorizer caller, PreparedQuery query) {
         return query.name().isEmpty() && !query.isTemplate()
                 ? caller.allows(MANAGE)
-                : caller.allows(Permission.read(Resource.QUERY, query.name()));
+                : caller.allows(Permission.read(Resource.QUERY, query.name()))
+                        || caller.allows(MANAGE);
     }
 
     /**
@@ -210,7 +225,8 @@ public record QueryEndpoint(Proposer proposer, Consensus consensus, String datac
     private static PreparedQuery shown(
             Authorizer caller, PreparedQuery query, String requestedName) {
         if (!query.name().isEmpty() || query.isTemplate()) {
-            caller.require(Permission.read(Resource.QUERY, query.name()), requestedName);
+            caller.requireEither(
+                    Permission.read(Resource.QUERY, query.name()), MANAGE, requestedName);
         }
         return query.token().isEmpty() || caller.allows(MANAGE) ? query : query.withToken(HIDDEN);
     }

@@ -104,7 +104,6 @@ class CatalogEndpointTest {
                 .containsExactly("abc");
         assertThat(test.text("GET /v1/catalog/node/", "foo")).contains("\"Node\":\"Foo\"");
         assertThat(test.text("GET /v1/catalog/node/", ID)).contains("\"Node\":\"Foo\"");
-        assertThat(test.text("GET /v1/catalog/node/", ID.substring(0, 13))).isEqualTo("null");
         assertThat(test.list("GET /v1/health/node/", "fOO", "Node")).containsExactly("Foo");
         test.register("{\"Node\":\"foo\",\"Address\":\"a\",\"ID\":\"%s\"}".formatted(ID));
         assertThat(test.list("GET /v1/health/node/", "foo", "Node")).containsExactly("foo");
@@ -221,5 +220,23 @@ class CatalogEndpointTest {
         return Long.parseLong(
                 test.list("GET /v1/health/service/", "db", "PassingIndex", "passing-index")
                         .getFirst());
+    }
+
+    @Test
+    void findsNodeByUniqueIdPrefixOfAtLeastEightCharacters() {
+        String node = "{\"Node\":\"%s\",\"Address\":\"a\",\"ID\":\"%s\"}";
+        test.register(node.formatted("first", ID));
+        assertThat(test.text("GET /v1/catalog/node/", "40E4A748")).contains("\"Node\":\"first\"");
+        assertThat(test.text("GET /v1/catalog/node/", "40e4a74")).isEqualTo("null");
+
+        test.register(node.formatted("second", "40e4a748-ffff-161a-0510-9bf59fe950b5"));
+        assertThat(test.text("GET /v1/catalog/node/", "40e4a748")).isEqualTo("null");
+        assertThat(test.text("GET /v1/catalog/node/", "40e4a748-f"))
+                .contains("\"Node\":\"second\"");
+
+        test.register(node.formatted("40e4a748-f", ""));
+        assertThat(test.text("GET /v1/catalog/node/", "40e4a748-f"))
+                .as("a name takes precedence")
+                .contains("\"Node\":\"40e4a748-f\"");
     }
 }
