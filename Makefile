@@ -40,7 +40,7 @@ MODULES := api-spec registry-common registry-rpc registry-server consul-data reg
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/dist.sh dev/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test test-programs check it fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test images images-test release clean
+.PHONY: help build run test test-programs check it reference fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test images images-test release clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 25
@@ -98,6 +98,9 @@ bench-haproxy: build ## measurements of HAProxy and its companion under faults
 
 interop: build ## clients that others wrote, unmodified, against an agent
 	@dev/interop.sh
+
+reference: build ## regenerate docs/reference from the help texts, schemas and metric tables
+	@$(MVN) -pl it-tests -am verify -DskipUnitTests $(NO_UNIT_TESTS) -Dit.test=ReferenceIT -Dregistry.updateReference=true
 
 fmt: ## format the Java sources
 	@$(MVN) $(ONLY) spotless:apply

@@ -50,6 +50,7 @@
     <jgroups.version>5.5.7.Final</jgroups.version>
     <jmh.version>1.37</jmh.version>
     <jraft.version>1.4.1</jraft.version>
+    <json-schema-validator.version>1.5.9</json-schema-validator.version>
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>6.1.3</junit.version>
     <logback.version>1.6.6</logback.version>
@@ -59,6 +60,7 @@
     <re2j.version>1.8</re2j.version>
     <rocksdb.version>11.8.1</rocksdb.version>
     <slf4j.version>2.0.20</slf4j.version>
+    <swagger-parser.version>2.1.49</swagger-parser.version>
 
     <!-- -DskipTests skips all tests, -DskipUnitTests leaves the integration tests in. -->
     <skipTests>false</skipTests>

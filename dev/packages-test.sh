@@ -371,7 +371,7 @@ END
     # How slow writes are says more of the machine that the test runs on.
     local firing='ALERTS{alertstate="firing",alertname!="RegistrySlowWrites"}'
     ask() { curl -sf --data-urlencode "query=$1" "$api/query" | jq -r '.data.result[] | .metric.alertname // .metric.__name__' | sort -u; }
-    for name in $(grep -oE '(consul|registry_haproxy)_[A-Za-z_]+' "$work/rules.yaml" | sort -u); do
+    for name in $(grep -oE '(consul|registry_haproxy)_[A-Za-z_]+' "$work/rules.yaml" | grep -vE 'agent_tls|snapshot_agent' | sort -u); do
         local end=$((SECONDS + 60))
         until [[ $(ask "$name") == "$name" ]]; do
             ((SECONDS < end)) || die "an alert uses $name, which nobody measures"

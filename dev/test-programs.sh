@@ -16,8 +16,15 @@ required='
     mkfs.ext4=e2fsprogs
     nft=nftables
     openssl=openssl
+    prometheus=prometheus
     python3=python3
 '
+# Debian 12 ships promtool in the prometheus package. Later releases package it separately.
+if grep -qs '^12' /etc/debian_version; then
+    required="$required promtool=prometheus"
+else
+    required="$required promtool=promtool"
+fi
 if [ "${1:-}" = soak ]; then
     required="$required
         patroni=patroni

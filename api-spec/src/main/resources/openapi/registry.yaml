@@ -1683,6 +1683,11 @@ paths:
                 type: object
                 properties:
                   Query: {$ref: '#/components/schemas/PreparedQuery'}
+                  Index: {type: integer, format: uint64, description: Same as the `X-Consul-Index` header.}
+                  LastContact: {type: integer, description: 'Age of the data, in nanoseconds.'}
+                  KnownLeader: {type: boolean, description: Same as the `X-Consul-KnownLeader` header.}
+                  ConsistencyLevel: {type: string, description: Present for compatibility with Consul.}
+                  NotModified: {type: boolean, description: Present for compatibility with Consul.}
         '400': {$ref: '#/components/responses/BadRequest'}
         '403': {$ref: '#/components/responses/AclForbidden'}
         '404':
@@ -2671,6 +2676,7 @@ paths:
               schema: {$ref: '#/components/schemas/AclPolicy'}
         '401': {$ref: '#/components/responses/AclDisabled'}
         '403': {$ref: '#/components/responses/AclForbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
         '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/roles:
     get:
@@ -2731,6 +2737,7 @@ paths:
               schema: {$ref: '#/components/schemas/AclRole'}
         '401': {$ref: '#/components/responses/AclDisabled'}
         '403': {$ref: '#/components/responses/AclForbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
         '500': {$ref: '#/components/responses/ServerError'}
     put:
       operationId: aclRoleUpdate
@@ -2790,6 +2797,7 @@ paths:
               schema: {$ref: '#/components/schemas/AclRole'}
         '401': {$ref: '#/components/responses/AclDisabled'}
         '403': {$ref: '#/components/responses/AclForbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
         '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/token/{accessor}/clone:
     parameters:
@@ -3102,7 +3110,7 @@ paths:
         '200':
           description: The stack traces as plain text.
         '401':
-          description: `enable_debug` is not set.
+          description: The agent does not have `enable_debug` set.
         '403': {$ref: '#/components/responses/AclForbidden'}
 components:
   securitySchemes:
@@ -3652,7 +3660,7 @@ components:
             Check: {$ref: '#/components/schemas/HealthCheck'}
     TxnResult:
       type: object
-      description: The outcome of a transaction.
+      description: The outcome of a transaction. Only a read-only transaction has fields other than `Results` and `Errors`.
       properties:
         Results:
           type: [array, 'null']
@@ -3671,6 +3679,11 @@ components:
             properties:
               OpIndex: {type: integer, description: Zero-based position of the operation that failed.}
               What: {type: string, description: The error message.}
+        Index: {type: integer, format: uint64, description: Always 0.}
+        LastContact: {type: integer, description: 'Age of the data, in nanoseconds.'}
+        KnownLeader: {type: boolean, description: Same as the `X-Consul-KnownLeader` header.}
+        ConsistencyLevel: {type: string, description: Present for compatibility with Consul.}
+        NotModified: {type: boolean, description: Present for compatibility with Consul.}
     SessionRequest:
       type: object
       description: The definition of a new session.
@@ -3784,6 +3797,11 @@ components:
             TTL: {type: string, description: TTL of DNS answers.}
         Datacenter: {type: string, description: Datacenter that provided the instances.}
         Failovers: {type: integer, description: Number of remote datacenters that were queried.}
+        Index: {type: integer, format: uint64, description: Same as the `X-Consul-Index` header.}
+        LastContact: {type: integer, description: 'Age of the data, in nanoseconds.'}
+        KnownLeader: {type: boolean, description: Same as the `X-Consul-KnownLeader` header.}
+        ConsistencyLevel: {type: string, description: Present for compatibility with Consul.}
+        NotModified: {type: boolean, description: Present for compatibility with Consul.}
     Locality:
       type: object
       description: A region and zone. Stored and returned, but not used for routing.
@@ -3824,7 +3842,6 @@ components:
     NodeService:
       type: object
       description: A service instance in the catalog.
-      required: [Service]
       properties:
         Kind: {type: string, description: Service kind. Empty for a regular service.}
         ID: {type: string, description: 'ID of the instance, unique on its node. Defaults to the service name.'}
@@ -3908,7 +3925,7 @@ components:
           description: |-
             Deregisters the service after the check has been critical for this long. The minimum is one minute.
         HTTP: {type: string, description: URL of an HTTP check.}
-        Header: {type: object, description: 'HTTP headers, as a map from name to list of values.'}
+        Header: {type: [object, 'null'], description: 'HTTP headers, as a map from name to list of values.'}
         Method: {type: string, description: HTTP method. Defaults to `GET`.}
         Body: {type: string, description: HTTP request body.}
         DisableRedirects:
@@ -4158,7 +4175,7 @@ components:
           description: The check becomes critical if it is not updated within this duration.
         HTTP: {type: string, description: URL of an HTTP check.}
         Method: {type: string, description: HTTP method. Defaults to `GET`.}
-        Header: {type: object, description: 'HTTP headers, as a map from name to list of values.'}
+        Header: {type: [object, 'null'], description: 'HTTP headers, as a map from name to list of values.'}
         Body: {type: string, description: HTTP request body.}
         DisableRedirects:
           type: boolean
@@ -4206,7 +4223,7 @@ components:
           description: The check becomes critical if it is not updated within this duration.
         HTTP: {type: string, description: URL of an HTTP check.}
         Method: {type: string, description: HTTP method. Defaults to `GET`.}
-        Header: {type: object, description: 'HTTP headers, as a map from name to list of values.'}
+        Header: {type: [object, 'null'], description: 'HTTP headers, as a map from name to list of values.'}
         Body: {type: string, description: HTTP request body.}
         DisableRedirects:
           type: boolean

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * A process that undoes what this JVM has made, last thing first, as soon as the JVM is gone,
  * however it ended: a test that is killed leaves no processes, disks or networks behind.
  */
-final class CleanupReaper {
+public final class CleanupReaper {
     /** Its standard input ends with this JVM. A session of its own: Ctrl-C is not for it. */
     private static final String SCRIPT =
             """
@@ -50,7 +50,7 @@ final class CleanupReaper {
     }
 
     /** Has this process killed. */
-    static void kill(Process process) {
+    public static void kill(Process process) {
         undo(
                 "[ \"$(%s)\" = %s ] && kill -9 %d"
                         .formatted(

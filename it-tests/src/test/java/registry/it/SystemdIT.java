@@ -9,8 +9,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -68,8 +66,6 @@ final class SystemdIT {
                                             "STATUS=leader n1, 1 server, 1 service\n",
                                             "WATCHDOG=1\n"));
 
-            alertsUseWhatIsMeasured(agent);
-
             agent.signal("HUP");
             await().atMost(PATIENCE)
                     .untilAsserted(() ->
@@ -98,19 +94,6 @@ final class SystemdIT {
         } finally {
             systemd.destroyForcibly();
         }
-    }
-
-    /** A rule with a name that nobody measures would be silent for ever. */
-    private static void alertsUseWhatIsMeasured(AgentProcess agent) throws Exception {
-        agent.client().put("/v1/kv/any", new byte[0], PATIENCE);
-        String metrics = agent.client().get("/v1/agent/metrics?format=prometheus", PATIENCE).text();
-        String rules = Files.readString(Launcher.home().resolve("etc/prometheus-alerts.yaml"));
-        Matcher names = Pattern.compile("consul_\\w+").matcher(rules);
-        int used = 0;
-        for (; names.find(); used++) {
-            assertThat(metrics).containsPattern("(?m)^" + names.group() + "[ {]");
-        }
-        assertThat(used).isPositive();
     }
 
     private static void holdsNoSecret(String log) {

@@ -2,15 +2,29 @@ package registry.cli;
 
 import registry.agent.Version;
 import registry.common.cli.HelpPages;
+import registry.common.cli.MarkdownReference;
 
-/** Prints the manual page ({@code man}) or the completion for bash, when packages are made. */
+/**
+ * Prints the manual page ({@code man}), the command reference ({@code markdown}) or the bash
+ * completion script.
+ */
 final class ManualPages {
     static final HelpPages PAGES = new HelpPages(Main.class, Main.COMMANDS, "+agent");
+
+    private static final String INTRODUCTION =
+            "Each command also prints this information with `-h`. For environment variables, exit codes and output formats, see [CLI conventions](cli-conventions.md).";
 
     private ManualPages() {}
 
     public static void main(String[] words) {
-        String page = words[0].equals("man") ? PAGES.manual() : PAGES.completion();
+        String page =
+                switch (words[0]) {
+                    case "man" -> PAGES.manual();
+                    case "markdown" ->
+                            new MarkdownReference("registry", PAGES.commands(), PAGES.shared())
+                                    .render(INTRODUCTION);
+                    default -> PAGES.completion();
+                };
         System.out.print(page.replace("@VERSION@", Version.REGISTRY));
     }
 }

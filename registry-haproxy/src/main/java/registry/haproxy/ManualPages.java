@@ -1,14 +1,29 @@
 package registry.haproxy;
 
 import registry.common.cli.HelpPages;
+import registry.common.cli.MarkdownReference;
 
-/** Prints the manual page ({@code man}) or the completion for bash, when packages are made. */
+/**
+ * Prints the manual page ({@code man}), the command reference ({@code markdown}) or the bash
+ * completion script.
+ */
 final class ManualPages {
     static final HelpPages PAGES = new HelpPages(HaproxyMain.class, HaproxyMain.COMMANDS, "+input");
+
+    private static final String INTRODUCTION =
+            "Each command also prints this information with `-h`. The configuration file is described in [registry-haproxy configuration](haproxy-configuration.md).";
 
     private ManualPages() {}
 
     public static void main(String[] words) {
-        System.out.print(words[0].equals("man") ? PAGES.manual() : PAGES.completion());
+        System.out.print(
+                switch (words[0]) {
+                    case "man" -> PAGES.manual();
+                    case "markdown" ->
+                            new MarkdownReference(
+                                            "registry-haproxy", PAGES.commands(), PAGES.shared())
+                                    .render(INTRODUCTION);
+                    default -> PAGES.completion();
+                });
     }
 }

@@ -47,12 +47,12 @@ public final class AgentFlags {
 
     private static String help(Setting setting) {
         return switch (setting.effect()) {
-            case HONOURED, RELOAD ->
+            case STARTUP, RELOAD ->
                     setting.absent().isEmpty() || setting.type() == Scalar.BOOL
                             ? setting.meaning() + "\n"
-                            : setting.meaning() + " " + setting.absent() + " by default.\n";
+                            : setting.meaning() + " Defaults to " + setting.absent() + ".\n";
             case IGNORED -> "Has no effect: " + setting.reason() + ".\n";
-            case REFUSED -> "Refused: " + setting.reason() + ".\n";
+            case REJECTED -> "Rejected: " + setting.reason() + ".\n";
         };
     }
 

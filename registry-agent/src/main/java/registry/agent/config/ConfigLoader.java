@@ -201,7 +201,7 @@ public final class ConfigLoader {
 
     private void judge(Finding finding) {
         Setting setting = finding.setting();
-        if (finding.asks() && setting.effect() == Effect.REFUSED) {
+        if (finding.asks() && setting.effect() == Effect.REJECTED) {
             fault(
                     new ConfigException(
                             "failed to parse %s: %s: %s; remove it to start without"

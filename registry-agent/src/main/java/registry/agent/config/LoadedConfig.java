@@ -33,7 +33,7 @@ public record LoadedConfig(
             }
             if (setting.type() instanceof Section inner) {
                 addChanges(inner, old, changedTo, changed);
-            } else if (setting.effect() == Effect.HONOURED) {
+            } else if (setting.effect() == Effect.STARTUP) {
                 changed.add(setting.path());
             }
         }

@@ -20,10 +20,10 @@ record Setting(
         String meaning) {
 
     enum Effect {
-        HONOURED,
+        STARTUP,
         RELOAD,
         IGNORED,
-        REFUSED
+        REJECTED
     }
 
     /** Why the key is ignored or refused, as the end of a sentence. */

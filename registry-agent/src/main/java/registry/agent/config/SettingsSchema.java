@@ -50,9 +50,9 @@ final class SettingsSchema {
 
     private static String description(Setting setting) {
         return switch (setting.effect()) {
-            case HONOURED, RELOAD -> setting.meaning();
+            case STARTUP, RELOAD -> setting.meaning();
             case IGNORED -> "No effect: " + setting.reason() + ".";
-            case REFUSED -> "Refused: " + setting.reason() + ".";
+            case REJECTED -> "Rejected: " + setting.reason() + ".";
         };
     }
 

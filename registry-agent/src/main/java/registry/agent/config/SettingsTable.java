@@ -72,7 +72,7 @@ final class SettingsTable {
                                 : section(inner);
                 keys.put(
                         spelling(key),
-                        new Setting(inner, key, type, "", false, "", "", Effect.HONOURED, "", ""));
+                        new Setting(inner, key, type, "", false, "", "", Effect.STARTUP, "", ""));
             }
         }
         return new Section(keys);

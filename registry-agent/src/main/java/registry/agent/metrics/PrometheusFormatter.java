@@ -36,7 +36,11 @@ final class PrometheusFormatter {
     private String head(String name, String type) {
         String plain = plain(name);
         if (headed.add(plain)) {
-            out.append("# HELP ").append(plain).append(' ').append(plain).append('\n');
+            out.append("# HELP ")
+                    .append(plain)
+                    .append(' ')
+                    .append(MetricHelp.find(name).orElse(plain))
+                    .append('\n');
             out.append("# TYPE ").append(plain).append(' ').append(type).append('\n');
         }
         return plain;

@@ -687,15 +687,15 @@ class ConfigLoaderTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "{\"telemetry\": {\"circonus_api_url\": \"x\"}} | telemetry.circonus_api_url has no effect: metrics are asked for over HTTP, not sent",
+                "{\"telemetry\": {\"circonus_api_url\": \"x\"}} | telemetry.circonus_api_url has no effect: the Circonus integration is not supported",
                 "{\"connect\": {\"enabled\": true, \"ca_config\": {\"cluster_id\": \"x\"}}} | connect has no effect: there is no service mesh",
                 "{\"disable_remote_exec\": false} | disable_remote_exec has no effect: there is no remote execution",
                 "{\"connect\": {\"enabled\": true}, \"ports\": {\"grpc\": 8502, \"https\": -1}} | connect, ports.grpc have no effect: there is no service mesh",
                 "{\"auto_config\": {\"authorization\": {\"enabled\": true}}} | auto_config.authorization has no effect: agents are not configured by servers",
-                "{\"server_rejoin_age_max\": \"8760h\"} | server_rejoin_age_max has no effect: a server may come back after any time",
-                "{\"atlas_join\": true, \"atlas_token\": \"x\"} | atlas_join, atlas_token have no effect: there is no Atlas any more",
-                "{\"retry_join_ec2\": {\"tag_key\": \"a\"}} | retry_join_ec2 has no effect: nodes are not looked up in a cloud; name servers in retry_join",
-                "{\"snapshot_agent\": {\"login\": {\"auth_method\": \"a\"}}} | snapshot_agent.login has no effect: the leader saves snapshots by itself",
+                "{\"server_rejoin_age_max\": \"8760h\"} | server_rejoin_age_max has no effect: a server can rejoin after any amount of downtime",
+                "{\"atlas_join\": true, \"atlas_token\": \"x\"} | atlas_join, atlas_token have no effect: the Atlas service no longer exists",
+                "{\"retry_join_ec2\": {\"tag_key\": \"a\"}} | retry_join_ec2 has no effect: cloud auto-join is not supported; list the servers in retry_join",
+                "{\"snapshot_agent\": {\"login\": {\"auth_method\": \"a\"}}} | snapshot_agent.login has no effect: the servers save scheduled snapshots without a separate snapshot agent",
                 "{\"service\": {\"name\": \"a\", \"connect\": {\"sidecar_service\": {}}}} | service.connect has no effect: there is no service mesh",
                 "{\"service\": {\"name\": \"a\", \"connect\": {\"sidecar_service\": {\"port\": 1}}}} | service.connect has no effect: there is no service mesh"
             })

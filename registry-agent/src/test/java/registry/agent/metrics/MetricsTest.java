@@ -174,20 +174,20 @@ class MetricsTest {
                 .containsPattern("\nprocess_resident_memory_bytes \\d{7,}\n")
                 .startsWith(
                         """
-                        # HELP consul_runtime_alloc_bytes consul_runtime_alloc_bytes
+                        # HELP consul_runtime_alloc_bytes Bytes of heap in use, including garbage that has not been collected yet.
                         # TYPE consul_runtime_alloc_bytes gauge
                         consul_runtime_alloc_bytes{pool="a"} 5
-                        # HELP consul_rpc_query consul_rpc_query
+                        # HELP consul_rpc_query Number of reads that this agent has sent to the servers.
                         # TYPE consul_rpc_query counter
                         consul_rpc_query 2
-                        # HELP consul_api_http consul_api_http
+                        # HELP consul_api_http Duration of HTTP requests in milliseconds, including the time that blocking queries wait.
                         # TYPE consul_api_http summary
                         consul_api_http{method="GET",path="a\\"b\\\\",quantile="0.5"} 1.5
                         consul_api_http{method="GET",path="a\\"b\\\\",quantile="0.9"} 1.5
                         consul_api_http{method="GET",path="a\\"b\\\\",quantile="0.99"} 1.5
                         consul_api_http_sum{method="GET",path="a\\"b\\\\"} 1.5
                         consul_api_http_count{method="GET",path="a\\"b\\\\"} 1
-                        # HELP consul_kvs_apply consul_kvs_apply
+                        # HELP consul_kvs_apply Duration in milliseconds of KV writes through this agent.
                         # TYPE consul_kvs_apply summary
                         consul_kvs_apply{quantile="0.5"} 50
                         consul_kvs_apply{quantile="0.9"} 90

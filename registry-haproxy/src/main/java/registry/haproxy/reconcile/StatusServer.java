@@ -9,27 +9,29 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import registry.common.client.BrowserDetector;
+import registry.common.os.TextFiles;
 
 /** {@code /metrics} for Prometheus, over the board's latest state. */
 public final class StatusServer implements AutoCloseable {
-    /** Name, type, member of the state or of each service in it, and meaning. */
-    private static final String METRICS =
-            """
-            in_sync gauge inSync whether HAProxy served just what it should at the last look
-            reloads_total counter reloads reloads that HAProxy has done for us
-            changes_total counter changes changes made through HAProxy's socket
-            errors_total counter errors passes that met a problem
-            service_instances gauge instances instances that HAProxy should serve
-            service_draining gauge drained instances that finish what they have
-            service_skipped gauge skipped instances left out because of what they are registered with
-            service_stale gauge stale whether instances are served that the registry does not list now
-            service_failed_requests_percent gauge failedPercent requests of the last seconds that got an error or no answer
-            service_query_failed gauge error whether the last question to the registry failed
-            service_last_response_age_seconds gauge lastResponseAt time since the registry's last answer
-            """;
+    /** A line of {@code metrics.txt}, whose header describes the columns. */
+    private record Metric(String name, String type, boolean perService, String help, String field) {
+        static Metric parse(String line) {
+            String[] columns = line.split(" ?\\| ?", -1);
+            return new Metric(
+                    columns[0], columns[1], columns[2].equals("service"), columns[3], columns[4]);
+        }
+    }
+
+    private static final List<Metric> METRICS =
+            TextFiles.resource(StatusServer.class, "metrics.txt")
+                    .lines()
+                    .filter(line -> !line.isBlank() && !line.startsWith("#"))
+                    .map(Metric::parse)
+                    .toList();
 
     private final StatusBoard board;
     private final HttpServer server;
@@ -81,17 +83,22 @@ public final class StatusServer implements AutoCloseable {
     /** A service key contains only plain characters, so labels need no escapes. */
     private Page metrics(JsonNode state) {
         var out = new StringBuilder();
-        for (String line : METRICS.lines().toList()) {
-            String[] metric = line.split(" ", 4);
-            String name = "registry_haproxy_" + metric[0];
-            out.append("# HELP %s %s\n# TYPE %s %s\n".formatted(name, metric[3], name, metric[1]));
-            if (metric[0].startsWith("service_")) {
+        for (Metric metric : METRICS) {
+            String name = metric.name();
+            out.append(
+                    "# HELP %s %s\n# TYPE %s %s\n"
+                            .formatted(name, metric.help(), name, metric.type()));
+            if (metric.perService()) {
                 for (JsonNode row : state.path("services")) {
                     String service = "{service=\"" + row.path("key").asText() + "\"} ";
-                    out.append(name + service + value(metric[2], row.path(metric[2])) + "\n");
+                    out.append(
+                            name
+                                    + service
+                                    + value(metric.field(), row.path(metric.field()))
+                                    + "\n");
                 }
             } else {
-                out.append(name + " " + value(metric[2], state.path(metric[2])) + "\n");
+                out.append(name + " " + value(metric.field(), state.path(metric.field())) + "\n");
             }
         }
         return new Page(200, "text/plain; version=0.0.4; charset=utf-8", out.toString());

@@ -80,10 +80,10 @@ class ConfigReaderTest {
                     services: {web: {bind: 'x y'}}                 | services.web.bind: expected an address like "127.0.0.1:9000" or ":80", found "x y"
                     services: {web: {}}                            | services.web.bind: missing
                     services: {web: 7}                             | services.web: expected a mapping, found 7
-                    services: {'a b': {bind: ':80'}}               | services.a b: expected a word of letters, digits, ".", "_" and "-", found "a b"
+                    services: {'a b': {bind: ':80'}}               | services.a b: expected a name of letters, digits, ".", "_" and "-", found "a b"
                     services: {web: {bind: ':80', on_empty: {}}}   | services.web.on_empty.after: missing
                     services: {web: {bind: ':80', on_empty: never}} | services.web.on_empty: expected keep, drop or {after: 30s}, found "never"
-                    services: {web: {bind: ':80', check: {path: "/ b"}}} | services.web.check.path: expected a path of a URL, found "/ b"
+                    services: {web: {bind: ':80', check: {path: "/ b"}}} | services.web.check.path: expected a URL path, found "/ b"
                     services: {web: {bind: ':80', server_options: enabled}} | services.web.server_options: expected one line without id, weight, disabled, enabled
                     services: {web: {bind: ':80'}, b: {bind: ':80'}} | services.b: bind ":80" is that of services.web already
                     services: {web: {bind: ':80'}, web: {bind: ':81'}} | Duplicate field 'web'
@@ -92,7 +92,7 @@ class ConfigReaderTest {
                     services: {web: {route: {frontend: x}}}        | services.web.route.frontend: "x" is not under frontends
                     services: {web: {mode: tcp, route: {frontend: x}}} | services.web.route: only a service with mode http
                     services: {web: {bind: ':80', tls: {}}}        | services.web.tls.certificate: missing
-                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f}]} | publish[0].host: missing: where each is found
+                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f}]} | publish[0].host: missing: Host name at which each service is published
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: a.org}]} | publish[0].host: expected a host like "{name}.example.org", found "a.org"
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', slots: 0}]} | publish[0].slots: expected a number from 1 to 4096, found 0
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: g, host: '{name}.org'}]} | publish[0].frontend: "g" is not under frontends
@@ -101,7 +101,7 @@ class ConfigReaderTest {
                     services: {web: {bind: ':80', filter: ''}}     | services.web.filter: expected a filter like '"canary" not in Service.Tags', found ""
                     services: {a: {bind: ':80', backup: b}, b: {backup: c}, c: {backup: b}} | services.a.backup: leads into a circle with
                     services: {a: {bind: ':80', backup: a}}        | services.a.backup: leads into a circle with a
-                    services: {web: {bind: ':80', meta: {a: 1}}}   | services.web.meta.a: expected a text without control characters, found 1
+                    services: {web: {bind: ':80', meta: {a: 1}}}   | services.web.meta.a: expected a string without control characters, found 1
                     services: {web: {bind: ':80', route: {frontend: f, hosts: 'a b'}}} | services.web.route.hosts: expected a host like "a.example.org" or "*.example.org", found "a b"
                     services: {web: {bind: ':80', route: {frontend: f, paths: '/a;b'}}} | services.web.route.paths: expected a path like "/shop", found "/a;b"
                     {frontends: {f: {}}, services: {f: {bind: ':80'}}} | frontends.f.bind: missing
@@ -122,7 +122,7 @@ class ConfigReaderTest {
                     agents: ftp://x                                | agents: expected an address like "http://127.0.0.1:8500", found "ftp://x"
                     servces: {}                                    | servces: unknown key
                     haproxy: {socket: 'a,b'}                       | haproxy.socket: expected a path of letters, digits and "_./-" with at most 90 characters, found "a,b"
-                    [1]                                            | expected the input of registry-haproxy, a mapping, found a list
+                    [1]                                            | expected a mapping of registry-haproxy settings, found a list
                     services: {web: {bind: ':80'                   | /etc/in.yaml:
                     """)
     void refusesWithFileLineAndPath(String text, String problem) {

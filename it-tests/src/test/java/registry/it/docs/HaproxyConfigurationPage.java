@@ -1,0 +1,131 @@
+package registry.it.docs;
+
+import static registry.it.docs.Markdown.code;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+
+/** Generates the reference of registry-haproxy's configuration keys from its JSON Schema. */
+final class HaproxyConfigurationPage {
+    private static final String SOURCE =
+            "registry-haproxy/src/main/resources/registry-haproxy.schema.json";
+
+    private static final String INTRODUCTION =
+            """
+            This page lists every key of `/etc/registry-haproxy.yaml`. For a first configuration, see [Set up HAProxy](../guides/haproxy-setup.md).
+
+            The file is YAML, or JSON if its name ends in `.json`. Relative paths are resolved against the directory of the file.
+            A duration is a string such as `500ms` or `1m30s`, up to `576h`. In the names below, `*` stands for a name that you choose, and `[]` for an element of a list.
+
+            Validate the file with `registry-haproxy check`, and apply it with `systemctl reload registry-haproxy`.
+            `registry-haproxy check -schema` prints a JSON Schema that editors can use for completion.
+            """;
+
+    private final JsonNode root;
+    private final Markdown page = new Markdown("registry-haproxy configuration", SOURCE);
+
+    HaproxyConfigurationPage(Path repository) throws IOException {
+        root = new ObjectMapper().readTree(repository.resolve(SOURCE).toFile());
+    }
+
+    String render() {
+        page.paragraph(INTRODUCTION);
+        root.get("properties")
+                .properties()
+                .forEach(key -> describe(key.getKey(), key.getValue(), false));
+        return page.toString();
+    }
+
+    private void describe(String path, JsonNode declaration, boolean required) {
+        JsonNode schema = resolve(declaration);
+        var properties = new ArrayList<>(List.of("**Type:** " + type(declaration)));
+        JsonNode defaultValue = schema.path("default");
+        if (defaultValue.isValueNode() || !defaultValue.isEmpty()) {
+            properties.add(
+                    "**Default:** "
+                            + code(
+                                    defaultValue.isTextual()
+                                            ? defaultValue.asText()
+                                            : defaultValue.toString()));
+        }
+        if (required) {
+            properties.add("*Required*");
+        }
+        page.heading(path.contains(".") ? 3 : 2, code(path))
+                .paragraph(String.join(" · ", properties))
+                .paragraph(schema.required("description").asText());
+        describeChildren(path, schema);
+    }
+
+    private void describeChildren(String path, JsonNode schema) {
+        for (Map.Entry<String, JsonNode> key : schema.path("properties").properties()) {
+            // The schema "false" forbids a key that is inherited through $ref.
+            if (key.getValue().isObject()) {
+                boolean required =
+                        schema.path("required")
+                                .valueStream()
+                                .anyMatch(name -> name.asText().equals(key.getKey()));
+                describe(path + "." + key.getKey(), key.getValue(), required);
+            }
+        }
+        if (schema.has("items")) {
+            describeChildren(path + "[]", resolve(schema.get("items")));
+        }
+        if (schema.path("additionalProperties").isObject()) {
+            describeChildren(path + ".*", resolve(schema.get("additionalProperties")));
+        }
+        // A list form repeats the keys of the single form.
+        schema.path("oneOf")
+                .valueStream()
+                .filter(form -> !form.has("items"))
+                .forEach(form -> describeChildren(path, resolve(form)));
+    }
+
+    private String type(JsonNode declaration) {
+        JsonNode schema = resolve(declaration);
+        if (schema.has("oneOf")) {
+            return schema.get("oneOf")
+                    .valueStream()
+                    .map(this::type)
+                    .collect(Collectors.joining(" or "));
+        }
+        if (schema.has("enum")) {
+            return schema.get("enum")
+                    .valueStream()
+                    .map(value -> code(value.asText()))
+                    .collect(Collectors.joining(" or "));
+        }
+        if (schema.has("minDuration")) {
+            String minimum = schema.get("minDuration").asText();
+            return minimum.equals("0s") ? "duration" : "duration, at least " + minimum;
+        }
+        if (schema.has("minimum")) {
+            return "integer, %s to %s".formatted(schema.get("minimum"), schema.get("maximum"));
+        }
+        String type = schema.path("format").asText(schema.required("type").asText());
+        return switch (type) {
+            case "array" -> "list of " + type(schema.get("items")) + "s";
+            case "object" -> "mapping";
+            default -> type;
+        };
+    }
+
+    /**
+     * Merges a referenced definition into the schema. The schema's own keywords take precedence.
+     */
+    private JsonNode resolve(JsonNode schema) {
+        if (!schema.has("$ref")) {
+            return schema;
+        }
+        ObjectNode merged = root.requiredAt(schema.get("$ref").asText().substring(1)).deepCopy();
+        merged.setAll((ObjectNode) schema);
+        return merged;
+    }
+}

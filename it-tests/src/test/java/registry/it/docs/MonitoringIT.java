@@ -1,0 +1,250 @@
+package registry.it.docs;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
+import java.io.IOException;
+import java.net.URI;
+import java.net.URLEncoder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.common.client.RegistryClient;
+import registry.it.AgentProcess;
+import registry.it.Certificates;
+import registry.it.CleanupReaper;
+import registry.it.Launcher;
+import registry.it.Ports;
+
+/** Tests the shipped alerting rules and Grafana dashboard with a real Prometheus. */
+final class MonitoringIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(120);
+    private static final Path RULES =
+            Launcher.home().resolve("etc/prometheus-alerts.yaml").toAbsolutePath();
+    private static final Path DASHBOARD = Launcher.home().resolve("etc/grafana-dashboard.json");
+    private static final Pattern SELECTOR =
+            Pattern.compile("\\b(?:(?:consul|registry_haproxy)_\\w+|up\\b)(?:\\{[^}]*})?");
+
+    @TempDir Path directory;
+    private final List<Process> processes = new ArrayList<>();
+
+    @AfterEach
+    void stopProcesses() throws InterruptedException {
+        for (Process process : processes) {
+            process.destroy();
+            process.waitFor();
+        }
+    }
+
+    @Test
+    void eachAlertFiresOnItsConditionAndOnlyThen() throws IOException {
+        Path cases = Path.of("src/test/resources/monitoring/alerts-test.yaml");
+        Files.copy(RULES, directory.resolve("prometheus-alerts.yaml"));
+        Path copy = Files.copy(cases, directory.resolve("alerts-test.yaml"));
+
+        Launcher.Result result =
+                Launcher.run(List.of("promtool", "test", "rules", copy.toString()), Map.of(), "");
+
+        assertThat(result.exit()).as(result.all()).isZero();
+        assertThat(rules().findValuesAsText("alert"))
+                .as("each alert needs a case in %s", cases)
+                .allSatisfy(alert ->
+                        assertThat(cases).content().contains("alertname=\"" + alert + "\""));
+    }
+
+    @Test
+    void dashboardAndAlertsQueryOnlyMetricsThatARealClusterExports() throws Exception {
+        Certificates certificates = Certificates.in(directory);
+        int[] firstPorts = Ports.free(5);
+        String firstGossipAddress = "127.0.0.1:" + firstPorts[2];
+        int[] ports = Ports.free(3);
+        try (AgentProcess first =
+                        server("s1", firstGossipAddress, certificates).ports(firstPorts).prepare();
+                AgentProcess second = server("s2", firstGossipAddress, certificates).prepare();
+                var prometheus =
+                        new RegistryClient(URI.create("http://127.0.0.1:" + ports[0]), null);
+                var controller =
+                        new RegistryClient(URI.create("http://127.0.0.1:" + ports[1]), null)) {
+            first.spawn();
+            second.spawn();
+            startPrometheus(ports[0], first, second, ports[1]);
+            startController(first, ports[1], ports[2]);
+            first.awaitReady();
+            second.awaitReady();
+            String service = "{\"Name\":\"web\",\"Port\":%d}".formatted(first.httpPort());
+            assertThat(
+                            first.client()
+                                    .put(
+                                            "/v1/agent/service/register",
+                                            service.getBytes(UTF_8),
+                                            TIMEOUT)
+                                    .isOk())
+                    .isTrue();
+
+            Set<String> pending = queries();
+            await().atMost(TIMEOUT)
+                    .pollInterval(Duration.ofMillis(250))
+                    .ignoreExceptionsInstanceOf(IOException.class)
+                    .untilAsserted(() -> {
+                        first.client().put("/v1/kv/load", new byte[1], TIMEOUT);
+                        Launcher.run(
+                                List.of(
+                                        "dig",
+                                        "@127.0.0.1",
+                                        "-p",
+                                        Integer.toString(firstPorts[1]),
+                                        "web.service.consul"),
+                                Map.of(),
+                                "");
+                        for (String query : List.copyOf(pending)) {
+                            if (hasValues(prometheus, query)) {
+                                pending.remove(query);
+                            }
+                        }
+                        assertThat(pending).as("queries without data").isEmpty();
+                    });
+
+            await().atMost(TIMEOUT)
+                    .untilAsserted(() -> {
+                        for (String condition : rules().findValuesAsText("expr")) {
+                            assertThat(query(prometheus, condition))
+                                    .as("alert in a healthy cluster: %s", condition)
+                                    .isEmpty();
+                        }
+                    });
+            for (AgentProcess agent : List.of(first, second)) {
+                assertEachMetricHasHelp(
+                        agent.client().get("/v1/agent/metrics?format=prometheus", TIMEOUT).text());
+            }
+            assertEachMetricHasHelp(controller.get("/metrics", TIMEOUT).text());
+        }
+    }
+
+    private AgentProcess.Setup server(String name, String joinAddress, Certificates certificates) {
+        return AgentProcess.agent()
+                .with("node_name", name)
+                .with("bootstrap_expect", 2)
+                .with("retry_join", List.of(joinAddress))
+                .with("retry_interval", "200ms")
+                .with("ca_file", certificates.ca().toString())
+                .with("cert_file", certificates.agent().toString())
+                .with("key_file", certificates.agentKey().toString())
+                .with("verify_outgoing", true)
+                .with(
+                        "snapshot_agent",
+                        Map.of(
+                                "local_storage",
+                                Map.of("path", directory.resolve("snapshots").toString())))
+                .with(
+                        "telemetry",
+                        Map.of("prometheus_retention_time", "5m", "disable_hostname", true));
+    }
+
+    private void startPrometheus(
+            int port, AgentProcess first, AgentProcess second, int controllerPort)
+            throws IOException {
+        String config =
+                """
+                global: {scrape_interval: 1s}
+                rule_files: ['%s']
+                scrape_configs:
+                  - job_name: registry
+                    metrics_path: /v1/agent/metrics
+                    params: {format: [prometheus]}
+                    static_configs: [{targets: ['%s', '%s']}]
+                  - job_name: registry-haproxy
+                    static_configs: [{targets: ['127.0.0.1:%d']}]
+                """
+                        .formatted(RULES, first.http(), second.http(), controllerPort);
+        Process process =
+                new ProcessBuilder(
+                                "prometheus",
+                                "--config.file="
+                                        + Files.writeString(
+                                                directory.resolve("prometheus.yaml"), config),
+                                "--storage.tsdb.path=" + directory.resolve("tsdb"),
+                                "--web.listen-address=127.0.0.1:" + port)
+                        .redirectErrorStream(true)
+                        .redirectOutput(directory.resolve("prometheus.log").toFile())
+                        .start();
+        CleanupReaper.kill(process);
+        processes.add(process);
+    }
+
+    private void startController(AgentProcess agent, int metricsPort, int servicePort)
+            throws IOException {
+        String config =
+                """
+                agents: [http://%s]
+                listen: 127.0.0.1:%d
+                data_dir: controller
+                haproxy: {config: haproxy.cfg, socket: admin.sock}
+                services:
+                  web: {bind: "127.0.0.1:%d"}
+                """
+                        .formatted(agent.http(), metricsPort, servicePort);
+        Path file = Files.writeString(directory.resolve("registry-haproxy.yaml"), config);
+        processes.add(Launcher.startCompanion(file, directory.resolve("registry-haproxy.log")));
+    }
+
+    /** Returns the dashboard's queries, and each selector in them and in the alerts. */
+    private static Set<String> queries() throws IOException {
+        String dashboard =
+                Files.readString(DASHBOARD)
+                        .replace("$__rate_interval", "1m")
+                        .replace("$job", "registry")
+                        .replace("$haproxy_job", "registry-haproxy");
+        JsonNode tree = new ObjectMapper().readTree(dashboard);
+        var queries = new LinkedHashSet<>(tree.findValuesAsText("expr"));
+        assertThat(queries).isNotEmpty();
+
+        var expressions = new ArrayList<>(queries);
+        expressions.addAll(tree.findValuesAsText("definition"));
+        expressions.addAll(rules().findValuesAsText("expr"));
+        expressions.forEach(expression ->
+                SELECTOR.matcher(expression)
+                        .results()
+                        .map(MatchResult::group)
+                        .forEach(queries::add));
+        return queries;
+    }
+
+    private static JsonNode rules() throws IOException {
+        return new YAMLMapper().readTree(RULES.toFile());
+    }
+
+    private static boolean hasValues(RegistryClient prometheus, String query) throws Exception {
+        return query(prometheus, query)
+                .valueStream()
+                .anyMatch(series -> !series.at("/value/1").asText().equals("NaN"));
+    }
+
+    private static JsonNode query(RegistryClient prometheus, String query) throws Exception {
+        var response =
+                prometheus.get("/api/v1/query?query=" + URLEncoder.encode(query, UTF_8), TIMEOUT);
+        assertThat(response.isOk()).as("%s: %s", query, response.text()).isTrue();
+        return new ObjectMapper().readTree(response.body()).requiredAt("/data/result");
+    }
+
+    /** An agent repeats the name of a metric as its help text if metrics.txt does not list it. */
+    private static void assertEachMetricHasHelp(String exposition) {
+        assertThat(exposition.lines().filter(line -> line.startsWith("# HELP ")))
+                .isNotEmpty()
+                .as("describe each metric in metrics.txt")
+                .allMatch(line -> line.endsWith("."));
+    }
+}

@@ -1,0 +1,268 @@
+package registry.it.docs;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.networknt.schema.JsonSchemaFactory;
+import com.networknt.schema.SpecVersion;
+import io.swagger.v3.parser.OpenAPIV3Parser;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+import registry.common.client.RegistryClient;
+import registry.it.AgentProcess;
+import registry.it.Launcher;
+import registry.it.docs.OpenApi.Operation;
+
+/**
+ * Validates the OpenAPI document, and validates the requests and responses of a real server against
+ * it.
+ */
+final class OpenApiIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final Pattern VARIABLE = Pattern.compile("\\{(\\w+)}");
+    private static final String JSON_SCHEMA = "/content/application~1json/schema";
+
+    /**
+     * The requests that create the state for the reads. The columns are the operation ID, the
+     * expected status, the query string, the request body, and {@code variable=field} to save a
+     * field of the response for later paths.
+     */
+    private static final String WRITES =
+            """
+            agentServiceRegister | 200 | | {"Name":"web","Port":80,"Tags":["v1"],"Meta":{"a":"b"},"Locality":{"Region":"r"},"TaggedAddresses":{"wan":{"Address":"10.0.0.1","Port":80}},"Check":{"CheckID":"ttl","TTL":"1h","Status":"passing"}} |
+            agentServiceRegister | 200 | | {"Name":"db","Check":{"HTTP":"http://127.0.0.1:1/","Interval":"1h","Timeout":"1s"}} |
+            agentCheckRegister | 200 | | {"Name":"disk","TTL":"1h","Status":"passing"} |
+            catalogRegister | 200 | | {"Node":"external","Address":"10.0.0.9","Service":{"Service":"web"},"Check":{"Name":"ping","Status":"warning","Definition":{"TCP":"10.0.0.9:80","Interval":"10s"}}} |
+            catalogDeregister | 200 | | {"Node":"absent"} |
+            sessionCreate | 200 | | {"TTL":"1h","LockDelay":"1s","ServiceChecks":[{"ID":"ttl"}]} | session=ID
+            sessionRenew | 200 | | |
+            kvPut | 200 | ?acquire={session} | 1 |
+            txn | 200 | | [{"KV":{"Verb":"set","Key":"empty"}},{"Node":{"Verb":"get","Node":{"Node":"n1"}}},{"Service":{"Verb":"get","Node":"n1","Service":{"ID":"web"}}},{"Check":{"Verb":"get","Check":{"Node":"n1","CheckID":"ttl"}}}] |
+            txn | 200 | | [{"KV":{"Verb":"get","Key":"empty"}}] |
+            txn | 409 | | [{"KV":{"Verb":"get","Key":"absent"}}] |
+            eventFire | 200 | | |
+            queryCreate | 200 | | {"Name":"q","Service":{"Service":"web"}} | query=ID
+            autopilotConfigure | 200 | | {"CleanupDeadServers":true,"LastContactThreshold":"1s"} |
+            aclPolicyCreate | 200 | | {"Name":"sample","Rules":"operator = \\"read\\"","Datacenters":["dc1"]} | policy=ID
+            aclPolicyUpdate | 200 | | {"Name":"sample","Rules":"operator = \\"write\\""} |
+            aclRoleCreate | 200 | | {"Name":"sample"} | role=ID
+            aclRoleUpdate | 200 | | {"Name":"sample","Policies":[{"Name":"sample"}],"TemplatedPolicies":[{"TemplateName":"builtin/dns"}]} |
+            aclTokenCreate | 200 | | {"ExpirationTTL":"1h"} | accessor=AccessorID
+            aclTokenUpdate | 200 | | {"Roles":[{"Name":"sample"}],"ServiceIdentities":[{"ServiceName":"web"}],"NodeIdentities":[{"NodeName":"n1","Datacenter":"dc1"}]} |
+            aclTokenClone | 200 | | {"Description":"clone"} |
+            aclAuthorize | 200 | | [{"Resource":"key","Segment":"k","Access":"read"}] |
+            """;
+
+    private static final String DELETES =
+            """
+            kvDelete | 200 | | |
+            sessionDestroy | 200 | | |
+            aclTokenDelete | 200 | | |
+            aclRoleDelete | 200 | | |
+            aclPolicyDelete | 200 | | |
+            """;
+
+    private final OpenApi api;
+    private final JsonNode closedSchemas;
+    private final Map<String, String> variables =
+            new HashMap<>(
+                    Map.of(
+                            "service", "web", "node", "n1", "state", "any", "name", "sample", "key",
+                            "k"));
+    private final Set<String> violations = new TreeSet<>();
+    private final Set<String> succeeded = new HashSet<>();
+
+    OpenApiIT() throws IOException {
+        api = OpenApi.read(Path.of(".."));
+        closedSchemas = closed(api.root().at("/components/schemas"));
+    }
+
+    @Test
+    void documentIsValidOpenApi() {
+        assertThat(new OpenAPIV3Parser().readContents(api.text()).getMessages()).isEmpty();
+        assertThat(api.root().findValuesAsText("$ref"))
+                .as("references without a target")
+                .filteredOn(reference -> api.root().at(reference.substring(1)).isMissingNode())
+                .isEmpty();
+        assertThat(api.operations())
+                .extracting(Operation::tag)
+                .isSubsetOf(api.root().get("tags").findValuesAsText("name"));
+    }
+
+    @Test
+    void realRequestsAndResponsesMatchTheirSchemas() throws Exception {
+        try (AgentProcess agent =
+                AgentProcess.agent()
+                        .denyByDefault("initial_management", "root")
+                        .with("acl_agent_token", "root")
+                        .with("encrypt", "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=")
+                        .start()) {
+            RegistryClient client = agent.client();
+            await().atMost(TIMEOUT)
+                    .until(() -> client.get("/v1/operator/autopilot/health", TIMEOUT).isOk());
+            send(client, WRITES);
+            assertEachSecuritySchemeIsAccepted(client);
+            readEverything(client);
+            send(client, DELETES);
+
+            // Responses about missing objects contain nulls and empty lists.
+            variables.putAll(Map.of("service", "absent", "node", "absent", "name", "absent"));
+            readEverything(client);
+        }
+        assertThat(violations).withFailMessage(String.join("\n", violations)).isEmpty();
+        assertThat(api.operations())
+                .filteredOn(
+                        operation -> operation.method().equals("GET") && hasJsonResponse(operation))
+                .extracting(Operation::id)
+                .as("every read must succeed once; extend WRITES to create the state that it needs")
+                .isSubsetOf(succeeded);
+    }
+
+    private void assertEachSecuritySchemeIsAccepted(RegistryClient authorized) throws Exception {
+        String path = "/v1/agent/self";
+        try (var anonymous = new RegistryClient(authorized.agent(), null)) {
+            assertThat(anonymous.get(path, TIMEOUT).status()).isEqualTo(403);
+        }
+        JsonNode schemes = api.root().at("/components/securitySchemes");
+        assertThat(schemes).isNotEmpty();
+        for (JsonNode scheme : schemes) {
+            String name = scheme.path("name").asText();
+            String url = authorized.agent() + path;
+            List<String> arguments =
+                    switch (scheme.path("in").asText()) {
+                        case "query" -> List.of(url + "?" + name + "=root");
+                        case "header" -> List.of("-H", name + ": root", url);
+                        default ->
+                                List.of(
+                                        "-H",
+                                        "Authorization: " + scheme.get("scheme").asText() + " root",
+                                        url);
+                    };
+            var command = new ArrayList<>(List.of("curl", "-sSf", "--noproxy", "*"));
+            command.addAll(arguments);
+            assertThat(Launcher.run(command, Map.of(), "").exit()).as("%s", scheme).isZero();
+        }
+    }
+
+    private void send(RegistryClient client, String requests) throws Exception {
+        for (String line : requests.lines().toList()) {
+            String[] columns = line.split(" ?\\| ?", -1);
+            Operation operation =
+                    api.operations().stream()
+                            .filter(each -> each.id().equals(columns[0]))
+                            .findFirst()
+                            .orElseThrow();
+            JsonNode response = call(client, operation, columns[2], columns[3], Set.of(columns[1]));
+            if (!columns[4].isEmpty()) {
+                String[] variable = columns[4].split("=", -1);
+                variables.put(variable[0], response.required(variable[1]).asText());
+            }
+        }
+    }
+
+    private void readEverything(RegistryClient client) throws Exception {
+        for (Operation operation : api.operations()) {
+            if (operation.method().equals("GET") && hasJsonResponse(operation)) {
+                Set<String> documented = new HashSet<>();
+                operation
+                        .definition()
+                        .get("responses")
+                        .fieldNames()
+                        .forEachRemaining(documented::add);
+                call(client, operation, "", "", documented);
+            }
+        }
+    }
+
+    private boolean hasJsonResponse(Operation operation) {
+        return !api.resolve(operation.definition().at("/responses/200"))
+                .at(JSON_SCHEMA)
+                .isMissingNode();
+    }
+
+    /** Sends a request, validates both bodies and returns the response body if it is JSON. */
+    private JsonNode call(
+            RegistryClient client,
+            Operation operation,
+            String query,
+            String body,
+            Set<String> expectedStatuses)
+            throws Exception {
+        String target = expand(operation.path() + query);
+        String request = operation.method() + " " + target;
+        JsonNode requestSchema =
+                api.resolve(operation.definition().path("requestBody")).at(JSON_SCHEMA);
+        if (!requestSchema.isMissingNode()) {
+            validate(request + " request", requestSchema, JSON.readTree(body));
+        }
+
+        var response = client.send(operation.method(), target, body.getBytes(UTF_8), TIMEOUT);
+        String status = Integer.toString(response.status());
+        assertThat(status).as("%s: %s", request, response.text()).isIn(expectedStatuses);
+        if (response.isOk()) {
+            succeeded.add(operation.id());
+        }
+        boolean isJson = response.header("Content-Type").orElse("").startsWith("application/json");
+        if (!isJson || response.body().length == 0) {
+            return MissingNode.getInstance();
+        }
+        JsonNode value = JSON.readTree(response.body());
+        JsonNode schema =
+                api.resolve(operation.definition().at("/responses/" + status)).at(JSON_SCHEMA);
+        if (schema.isMissingNode()) {
+            violations.add(
+                    "%s: the JSON body of status %s is not documented".formatted(request, status));
+        } else {
+            validate(request, schema, value);
+        }
+        return value;
+    }
+
+    /** Fills in the variables of a path. {@code {id}} is named by the preceding segment. */
+    private String expand(String template) {
+        String named = template.replaceFirst("/(\\w+)/(id/)?\\{id}", "/$1/$2{$1}");
+        return VARIABLE.matcher(named)
+                .replaceAll(name -> variables.getOrDefault(name.group(1), "any"));
+    }
+
+    private void validate(String context, JsonNode schema, JsonNode value) {
+        ObjectNode root = (ObjectNode) closed(schema);
+        root.putObject("components").set("schemas", closedSchemas);
+        JsonSchemaFactory.getInstance(SpecVersion.VersionFlag.V202012)
+                .getSchema(root)
+                .validate(value)
+                .forEach(violation -> violations.add(context + ": " + violation));
+    }
+
+    /** Returns a copy of a schema that also rejects undocumented fields. */
+    private static JsonNode closed(JsonNode schema) {
+        JsonNode copy = schema.deepCopy();
+        close(copy);
+        return copy;
+    }
+
+    private static void close(JsonNode node) {
+        node.forEach(OpenApiIT::close);
+        if (node instanceof ObjectNode schema
+                && schema.has("properties")
+                && !schema.has("additionalProperties")) {
+            schema.put("additionalProperties", false);
+        }
+    }
+}
