@@ -20,10 +20,10 @@ import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.api.ApiException;
 import registry.common.util.ByteArrays;
+import registry.rpc.acl.Rule;
 import registry.server.acl.AclOp;
 import registry.server.acl.AclTables;
 import registry.server.acl.StoredToken;
-import registry.server.acl.policy.Rule;
 import registry.server.state.Op;
 
 /** Makes what Consul's snapshots and log say of tokens, policies and roles into operations. */

@@ -12,8 +12,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.api.KvWrite;
 import registry.api.Session;
+import registry.rpc.membership.MembershipView;
 import registry.server.TestServer;
-import registry.server.membership.MembershipView;
 
 /**
  * Imported nodes that had an agent are kept as they were for ten minutes, in which it may return.

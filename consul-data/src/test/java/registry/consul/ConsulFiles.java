@@ -97,7 +97,7 @@ final class ConsulFiles {
     /** An archive of the server's state. */
     static byte[] save(TestServer test) throws IOException, InterruptedException {
         var out = new ByteArrayOutputStream();
-        test.server.call(SnapshotEndpoint.save(false)).writeTo(out);
+        test.server.call(SnapshotEndpoint.save()).writeTo(out);
         return out.toByteArray();
     }
 }

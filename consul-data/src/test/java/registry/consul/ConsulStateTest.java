@@ -25,8 +25,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.json.Json;
 import registry.rpc.TokenContext;
+import registry.rpc.acl.DefaultPolicy;
 import registry.server.TestServer;
-import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
 
 /** What a real Consul has left behind is read, and answers here are those that it gave. */

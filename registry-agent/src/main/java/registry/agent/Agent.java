@@ -50,9 +50,9 @@ import registry.common.os.AsyncLogStream;
 import registry.common.os.DurableFiles;
 import registry.common.systemd.SystemdNotifier;
 import registry.rpc.ServerClient;
+import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.TransportTls;
 import registry.server.Server;
-import registry.server.membership.MembershipView;
 import registry.server.snapshot.SnapshotEndpoint;
 
 /**
@@ -295,7 +295,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                 new SnapshotScheduler(
                         new SnapshotStore(
                                 snapshotAgent, data.directory.path().resolve("snapshot-staging")),
-                        out -> asAgent.call(SnapshotEndpoint.save(false)).writeTo(out),
+                        out -> asAgent.call(SnapshotEndpoint.save()).writeTo(out),
                         snapshotAgent.interval(),
                         new SnapshotOwnerElection(cluster.membership, config.node().name()),
                         InstantSource.system()));

@@ -12,8 +12,8 @@ import registry.agent.local.LocalState;
 import registry.api.Member;
 import registry.api.compat.ConsulVersion;
 import registry.common.os.HeapMonitor;
+import registry.rpc.membership.MembershipView;
 import registry.server.Server;
-import registry.server.membership.MembershipView;
 
 /** The figures of {@code registry info}, in Consul's sections. */
 final class AgentStats {

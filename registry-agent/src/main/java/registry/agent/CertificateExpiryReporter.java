@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.http.HttpApi;
 import registry.agent.metrics.Metrics;
 import registry.agent.token.MemberMetadataPublisher;
+import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.TransportTls;
-import registry.server.membership.MembershipView;
 
 /**
  * The certificates that the ports of this agent use. When the first of them ends is a metric, and

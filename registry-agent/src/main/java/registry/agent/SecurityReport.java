@@ -4,7 +4,7 @@ import java.net.InetAddress;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
-import registry.server.acl.policy.DefaultPolicy;
+import registry.rpc.acl.DefaultPolicy;
 import registry.rpc.encryption.Admission;
 import registry.rpc.encryption.Admission.Port;
 import registry.rpc.encryption.Admission.Role;

@@ -4,17 +4,44 @@ import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
+import com.tngtech.archunit.core.domain.AccessTarget;
+import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import java.util.List;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.concurrent.ThreadLocalRandom;
+import registry.server.ServerRoutes;
+import registry.server.autopilot.RaftConfiguration;
+import registry.server.config.AclConfig;
+import registry.server.config.ServerConfig;
+import registry.server.rpc.ServerRoute;
+import registry.server.snapshot.RestoreUploader;
+import registry.server.snapshot.SnapshotArchive;
 
 /** The walls between the agent's packages: each technology is known at one edge. */
 @AnalyzeClasses(packages = "registry.agent", importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {
+    private static final String[] REQUEST_HANDLING = {
+        "registry.agent.http..",
+        "registry.agent.dns..",
+        "registry.agent.check..",
+        "registry.agent.gossip.."
+    };
+
+    private static final List<Class<?>> SERVER_FACADE =
+            List.of(
+                    ServerRoute.class,
+                    ServerRoutes.class,
+                    ServerConfig.class,
+                    AclConfig.class,
+                    RaftConfiguration.class,
+                    RestoreUploader.class,
+                    SnapshotArchive.class);
+
     @ArchTest
     static final ArchRule packagesHaveNoCycles =
             slices().matching("registry.agent.(*)..").should().beFreeOfCycles();
@@ -86,6 +113,49 @@ class ArchitectureTest {
                     .should()
                     .dependOnClassesThat()
                     .resideInAPackage("org.rocksdb..");
+
+    /**
+     * Request-handling code runs on client agents too, so it must not reach into a server's state,
+     * Raft or storage. It may read route constants, and use the classes of {@link #SERVER_FACADE}.
+     */
+    @ArchTest
+    static final ArchRule requestHandlingUsesOnlyRoutesAndTheServerFacade =
+            noClasses()
+                    .that()
+                    .resideInAnyPackage(REQUEST_HANDLING)
+                    .should()
+                    .dependOnClassesThat(
+                            describe(
+                                    "are internal to the server",
+                                    type ->
+                                            isServerClass(type)
+                                                    && !isFacade(type)
+                                                    && !isEndpoint(type)))
+                    .orShould()
+                    .accessTargetWhere(
+                            describe(
+                                    "the target is a member of an endpoint other than a route constant",
+                                    access ->
+                                            isEndpoint(access.getTargetOwner())
+                                                    && !isRouteConstant(access.getTarget())));
+
+    private static boolean isServerClass(JavaClass type) {
+        return type.getBaseComponentType().getName().startsWith("registry.server.");
+    }
+
+    private static boolean isEndpoint(JavaClass type) {
+        return isServerClass(type) && type.getName().endsWith("Endpoint");
+    }
+
+    private static boolean isFacade(JavaClass type) {
+        String topLevelName = type.getBaseComponentType().getName().split("\\$")[0];
+        return SERVER_FACADE.stream().anyMatch(facade -> facade.getName().equals(topLevelName));
+    }
+
+    private static boolean isRouteConstant(AccessTarget target) {
+        return target instanceof AccessTarget.FieldAccessTarget field
+                && field.getRawType().isEquivalentTo(ServerRoute.class);
+    }
 
     /** It wires the packages below it. */
     private static ArchRule isRoot(String name) {

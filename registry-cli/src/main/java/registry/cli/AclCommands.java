@@ -9,11 +9,11 @@ import registry.api.json.Json;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Answer;
 import registry.common.client.UrlQuery;
-import registry.server.acl.policy.AccessLevel;
-import registry.server.acl.policy.CompiledPolicy;
-import registry.server.acl.policy.Permission;
-import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Rule;
+import registry.rpc.acl.AccessLevel;
+import registry.rpc.acl.CompiledPolicy;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
+import registry.rpc.acl.Rule;
 
 /** Commands of {@code registry acl} beside those that each {@link AclKind} has. */
 final class AclCommands {

@@ -46,7 +46,7 @@ import registry.rpc.RequestId;
 import registry.rpc.RouteFlag;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
-import registry.server.acl.policy.DefaultPolicy;
+import registry.rpc.acl.DefaultPolicy;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.dedup.DedupOp;
@@ -408,7 +408,7 @@ class ExtremeValuesTest {
     }
 
     private void saveArchive() throws InterruptedException {
-        ServerRequest save = SnapshotEndpoint.save(false).streamed(false);
+        ServerRequest save = SnapshotEndpoint.save().streamed(false);
         archive = test.server.privilegedClient().call(save).body();
     }
 

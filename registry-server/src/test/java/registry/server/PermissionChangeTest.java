@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.rpc.TokenContext;
-import registry.server.acl.policy.DefaultPolicy;
+import registry.rpc.acl.DefaultPolicy;
 import registry.server.config.AclConfig;
 
 /** Reads with tokens whose rights change meanwhile. */

@@ -29,12 +29,12 @@ import registry.rpc.RouteFlag;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
-import registry.server.acl.policy.TokenResolver;
+import registry.rpc.membership.MembershipView;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
-import registry.server.membership.MembershipView;
 import registry.server.raft.LocalConsensus;
+import registry.server.rpc.TokenResolver;
 
 /**
  * A server over {@link LocalConsensus} with short forms of what tests ask of it, and gossip by

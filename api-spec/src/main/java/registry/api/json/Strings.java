@@ -19,4 +19,15 @@ public final class Strings {
     public static long heapBytes(String text) {
         return OBJECT_OVERHEAD_BYTES + (long) Character.BYTES * text.length();
     }
+
+    /**
+     * Returns the longest common prefix of two strings, neither of which is a prefix of the other.
+     */
+    public static String commonPrefix(String a, String b) {
+        int length = 0;
+        while (a.charAt(length) == b.charAt(length)) {
+            length++;
+        }
+        return a.substring(0, length);
+    }
 }

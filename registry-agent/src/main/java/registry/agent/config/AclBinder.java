@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import registry.agent.config.AgentConfig.Acl;
 import registry.agent.token.AgentTokenType;
-import registry.server.acl.policy.DefaultPolicy;
+import registry.rpc.acl.DefaultPolicy;
 import registry.server.config.AclConfig;
 
 /** Binds {@code acl}, and the keys from which older versions of Consul knew the same. */

@@ -7,7 +7,7 @@ import registry.agent.gossip.encryption.IdentityProbe;
 import registry.agent.gossip.encryption.IdentityProbe.Identity;
 import registry.common.net.IpAddresses;
 import registry.rpc.encryption.Keyring;
-import registry.server.membership.MembershipView.ProbeResult;
+import registry.rpc.membership.MembershipView.ProbeResult;
 
 /**
  * Finds out why a neighbor's heartbeats do not arrive although the neighbor is alive. Thread-safe.

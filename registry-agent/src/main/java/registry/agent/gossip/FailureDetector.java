@@ -11,7 +11,7 @@ import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.Datagram.Kind;
-import registry.server.membership.MembershipView.State;
+import registry.rpc.membership.MembershipView.State;
 
 /**
  * Finds out which processes have failed: of the {@link Neighbors} of this node, and of those that

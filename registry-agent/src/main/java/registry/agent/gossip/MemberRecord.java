@@ -12,9 +12,9 @@ import org.jspecify.annotations.Nullable;
 import registry.api.Member;
 import registry.api.json.Json;
 import registry.common.net.IpAddresses;
-import registry.server.membership.MembershipView;
-import registry.server.membership.MembershipView.Peer;
-import registry.server.membership.MembershipView.State;
+import registry.rpc.membership.MembershipView;
+import registry.rpc.membership.MembershipView.Peer;
+import registry.rpc.membership.MembershipView.State;
 
 /**
  * A member as it describes itself, with the state that others have seen it in. Also the wire form

@@ -3,7 +3,7 @@ package registry.agent.gossip;
 import java.util.List;
 import java.util.function.Consumer;
 import registry.api.Member;
-import registry.server.membership.MembershipView;
+import registry.rpc.membership.MembershipView;
 
 /** The gossip cluster as seen from this node. */
 public interface Membership extends MembershipView, AutoCloseable {

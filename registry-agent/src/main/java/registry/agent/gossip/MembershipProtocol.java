@@ -15,7 +15,7 @@ import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.Datagram.Kind;
-import registry.server.membership.MembershipView.State;
+import registry.rpc.membership.MembershipView.State;
 
 /**
  * The membership protocol of a node, after SWIM: decides who is in the cluster. Its {@link

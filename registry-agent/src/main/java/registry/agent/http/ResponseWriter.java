@@ -13,7 +13,7 @@ import org.eclipse.jetty.util.Callback;
 import registry.agent.config.AgentConfig;
 import registry.rpc.ApiResponse;
 import registry.rpc.Header;
-import registry.server.acl.policy.DefaultPolicy;
+import registry.rpc.acl.DefaultPolicy;
 
 /** Turns answers into what goes over the wire. */
 final class ResponseWriter {

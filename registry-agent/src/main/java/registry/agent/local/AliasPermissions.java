@@ -1,6 +1,6 @@
 package registry.agent.local;
 
-import registry.server.acl.policy.Permission;
+import registry.rpc.acl.Permission;
 
 /** Decides whether an alias check may copy the output of another check of this agent. */
 public interface AliasPermissions {

@@ -19,7 +19,7 @@ import registry.agent.config.AgentConfig.Checks;
 import registry.agent.token.AgentTokenClient;
 import registry.api.HealthCheck;
 import registry.rpc.ServerClient;
-import registry.server.acl.policy.Permission;
+import registry.rpc.acl.Permission;
 
 /**
  * Applies changes of definitions, runs this node's checks, and passes their results to the tables,

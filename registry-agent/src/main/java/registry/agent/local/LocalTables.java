@@ -23,8 +23,8 @@ import registry.api.AgentService;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
-import registry.server.acl.policy.Permission;
-import registry.server.acl.policy.Resource;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
 
 /**
  * The tables of this node's services and checks. Every method holds the one lock, for memory only,

@@ -14,8 +14,8 @@ import org.slf4j.LoggerFactory;
 import registry.common.client.RegistryClient;
 import registry.common.net.IpAddresses;
 import registry.common.systemd.SystemdNotifier;
-import registry.server.membership.MembershipView.Peer;
-import registry.server.membership.MembershipView.State;
+import registry.rpc.membership.MembershipView.Peer;
+import registry.rpc.membership.MembershipView.State;
 
 /**
  * Reports to systemd when this agent is ready, what it waits for, and that it still answers. Its

@@ -22,11 +22,11 @@ import registry.agent.rpc.ClusterSelector.Selection;
 import registry.api.json.Json;
 import registry.common.os.DurableFiles;
 import registry.rpc.encryption.Keyring;
+import registry.rpc.membership.MembershipView;
+import registry.rpc.membership.ServerIdentity;
+import registry.rpc.membership.ServerMonitor;
 import registry.rpc.transport.Transport;
 import registry.rpc.transport.TransportTls;
-import registry.server.autopilot.ServerIdentity;
-import registry.server.autopilot.ServerMonitor;
-import registry.server.membership.MembershipView;
 
 /**
  * Binds a client agent to one cluster. The transport uses the cluster's ID in every handshake, so

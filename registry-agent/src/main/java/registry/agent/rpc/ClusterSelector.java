@@ -14,10 +14,10 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.server.autopilot.ServerIdentity;
-import registry.server.autopilot.ServerMonitor.Response;
-import registry.server.membership.MembershipView;
-import registry.server.raft.Predecessor;
+import registry.rpc.membership.MembershipView;
+import registry.rpc.membership.Predecessor;
+import registry.rpc.membership.ServerIdentity;
+import registry.rpc.membership.ServerMonitor.Response;
 
 /**
  * Decides which cluster a client agent belongs to.

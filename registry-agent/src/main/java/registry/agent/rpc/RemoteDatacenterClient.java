@@ -11,10 +11,10 @@ import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.api.Member;
 import registry.common.net.IpAddresses;
+import registry.rpc.RpcProtocols;
 import registry.rpc.RpcTarget;
+import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.Transport;
-import registry.server.membership.MembershipView;
-import registry.server.rpc.RpcServer;
 
 /**
  * The servers of another datacenter, as a server of this one uses them: like a client agent, but by
@@ -56,7 +56,7 @@ final class RemoteDatacenterClient extends RpcClient {
                 () -> true,
                 () -> 1,
                 transport,
-                moved -> RpcServer.farClientProtocol(own, moved),
+                moved -> RpcProtocols.wanClient(own, moved),
                 datacenter);
         this.datacenter = datacenter;
         this.transport = transport;

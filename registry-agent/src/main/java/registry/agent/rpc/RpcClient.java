@@ -22,14 +22,14 @@ import registry.common.net.IpAddresses;
 import registry.rpc.Freshness;
 import registry.rpc.RemoteServer;
 import registry.rpc.RetryingServerClient;
+import registry.rpc.RpcProtocols;
 import registry.rpc.RpcTarget;
+import registry.rpc.membership.MembershipView;
+import registry.rpc.membership.ServerMonitor;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
 import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
-import registry.server.autopilot.ServerMonitor;
-import registry.server.membership.MembershipView;
-import registry.server.rpc.RpcServer;
 
 /**
  * The servers as a client agent uses them. Gossip has their addresses, and a connection to each
@@ -140,7 +140,7 @@ public class RpcClient extends RetryingServerClient {
                 members::isJoining,
                 () -> members.all().size(),
                 transport,
-                moved -> RpcServer.clientProtocol(nodeId, moved),
+                moved -> RpcProtocols.lanClient(nodeId, moved),
                 "");
         this.binding = binding;
         members.onChange(this::follow);

@@ -23,13 +23,13 @@ import registry.common.net.HostPort;
 import registry.common.net.IpAddresses;
 import registry.rpc.Datacenters;
 import registry.rpc.RetryingServerClient;
+import registry.rpc.RpcProtocols;
 import registry.rpc.encryption.Keyring;
+import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.PeerDialer;
 import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
 import registry.rpc.transport.TransportTls;
-import registry.server.membership.MembershipView;
-import registry.server.rpc.RpcServer;
 
 /**
  * The other datacenters, by the servers that {@code retry_join_wan} lists. Each address is dialled
@@ -139,7 +139,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
 
     private PeerDialer seek(String address) {
         Protocol protocol =
-                RpcServer.farClientProtocol(
+                RpcProtocols.wanClient(
                         config.node().datacenter(),
                         connection -> {
                             if (connection.isOpen()) {

@@ -4,7 +4,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.function.BooleanSupplier;
-import registry.server.membership.MembershipView;
+import registry.rpc.membership.MembershipView;
 
 /**
  * Whose turn it is to save snapshots: of the servers that are configured to and alive, the first by

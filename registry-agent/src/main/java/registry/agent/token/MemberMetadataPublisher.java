@@ -6,8 +6,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import registry.rpc.membership.MembershipView;
 import registry.server.acl.StateTokenResolver;
-import registry.server.membership.MembershipView;
 
 /** The gossip members, to whom this agent also announces facts of its own. */
 public final class MemberMetadataPublisher implements MembershipView {

@@ -23,8 +23,8 @@ import registry.api.Weights;
 import registry.common.net.HostPort;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
+import registry.rpc.acl.DefaultPolicy;
 import registry.rpc.transport.TransportTls;
-import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
 
 class ConfigLoaderTest {

@@ -12,7 +12,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
-import registry.server.membership.MembershipView.ProbeResult;
+import registry.rpc.membership.MembershipView.ProbeResult;
 
 @Execution(ExecutionMode.CONCURRENT)
 class ConnectivityCheckTest {

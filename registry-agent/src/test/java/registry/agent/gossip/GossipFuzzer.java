@@ -12,7 +12,7 @@ import org.jgroups.BytesMessage;
 import registry.api.json.Json;
 import registry.rpc.encryption.DatagramCipher;
 import registry.rpc.encryption.Keyring;
-import registry.server.membership.MembershipView;
+import registry.rpc.membership.MembershipView;
 
 /**
  * Fuzzes the datagrams and messages of port 8301. Input that can be decoded is passed to the

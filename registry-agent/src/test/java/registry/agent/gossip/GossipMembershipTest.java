@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.gossip.Datagram.Kind;
 import registry.api.ApiException;
 import registry.api.Member;
-import registry.server.membership.MembershipView.State;
+import registry.rpc.membership.MembershipView.State;
 
 @Execution(ExecutionMode.CONCURRENT)
 class GossipMembershipTest {

@@ -23,8 +23,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.gossip.encryption.IdentityProbe;
 import registry.agent.gossip.encryption.IdentityProbe.Identity;
 import registry.rpc.encryption.Keyring;
-import registry.server.membership.MembershipView;
-import registry.server.membership.MembershipView.ProbeResult;
+import registry.rpc.membership.MembershipView;
+import registry.rpc.membership.MembershipView.ProbeResult;
 
 @Execution(ExecutionMode.CONCURRENT)
 class IdentityProbeTest {

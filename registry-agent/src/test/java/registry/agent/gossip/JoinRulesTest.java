@@ -27,7 +27,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.api.Member;
 import registry.api.json.Json;
-import registry.server.membership.MembershipView.State;
+import registry.rpc.membership.MembershipView.State;
 
 /** Checks which nodes become members of a gossip cluster, using real sockets. */
 @Execution(ExecutionMode.CONCURRENT)

@@ -6,7 +6,7 @@ import java.util.TreeMap;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
-import registry.server.membership.MembershipView.State;
+import registry.rpc.membership.MembershipView.State;
 
 class MemberTableTest {
     private final MemberTable table = new MemberTable(50, 20);

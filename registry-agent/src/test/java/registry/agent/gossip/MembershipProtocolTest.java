@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.CpuTime;
 import registry.agent.gossip.Datagram.Kind;
 import registry.api.json.Json;
-import registry.server.membership.MembershipView.State;
+import registry.rpc.membership.MembershipView.State;
 
 /** Single steps; whole clusters are in {@link SimulationTest}. */
 class MembershipProtocolTest {

@@ -6,7 +6,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
 import registry.agent.gossip.Simulation.Machine;
-import registry.server.membership.MembershipView.State;
+import registry.rpc.membership.MembershipView.State;
 
 /**
  * What happens to a cluster, and who must be called what by whom and when, as text:

@@ -19,7 +19,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
-import registry.server.membership.MembershipView.State;
+import registry.rpc.membership.MembershipView.State;
 
 /**
  * A cluster of {@link MembershipProtocol}s with a clock that is moved by hand and a network that

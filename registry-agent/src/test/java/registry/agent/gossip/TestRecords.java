@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.UUID;
 import registry.api.json.Json;
-import registry.server.membership.MembershipView.State;
+import registry.rpc.membership.MembershipView.State;
 
 /** Creates member records for tests. */
 final class TestRecords {

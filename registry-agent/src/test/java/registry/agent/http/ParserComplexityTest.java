@@ -27,9 +27,9 @@ import registry.common.client.Http1Response;
 import registry.common.hcl.HclParser;
 import registry.common.net.GoUrl;
 import registry.rpc.ApiResponse;
-import registry.server.acl.policy.DefaultPolicy;
-import registry.server.acl.policy.ResolvedToken;
-import registry.server.filter.Filter;
+import registry.rpc.acl.DefaultPolicy;
+import registry.rpc.acl.ResolvedToken;
+import registry.rpc.filter.Filter;
 
 /** Whatever comes over HTTP or stands in a file is read in a time that grows with its length. */
 class ParserComplexityTest {

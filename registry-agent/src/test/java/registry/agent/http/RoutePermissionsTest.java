@@ -41,10 +41,10 @@ import registry.api.json.Json;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.rpc.acl.DefaultPolicy;
+import registry.rpc.acl.ResolvedToken;
 import registry.server.Server;
 import registry.server.acl.AclEndpoint;
-import registry.server.acl.policy.DefaultPolicy;
-import registry.server.acl.policy.ResolvedToken;
 import registry.server.config.AclConfig;
 
 /**

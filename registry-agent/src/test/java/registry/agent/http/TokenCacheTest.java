@@ -10,9 +10,9 @@ import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
-import registry.server.acl.StateTokenResolver;
-import registry.server.acl.policy.DefaultPolicy;
-import registry.server.acl.policy.ResolvedToken;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.DefaultPolicy;
+import registry.rpc.acl.ResolvedToken;
 
 /** With the default policy {@code warn}, the servers accept every secret that a client invents. */
 class TokenCacheTest {
@@ -29,7 +29,7 @@ class TokenCacheTest {
             }
         }
         String accessor =
-                request.token().equals("valid") ? "accessor" : StateTokenResolver.UNKNOWN_ACCESSOR;
+                request.token().equals("valid") ? "accessor" : Authorizer.UNKNOWN_ACCESSOR;
         return ApiResponse.json(
                         Json.write(new ResolvedToken(accessor, List.of(), DefaultPolicy.WARN, "")))
                 .withIndex(1);

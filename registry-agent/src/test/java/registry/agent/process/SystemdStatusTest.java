@@ -13,8 +13,8 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import registry.common.client.RegistryClient;
 import registry.common.tls.ClientTls;
-import registry.server.membership.MembershipView.Peer;
-import registry.server.membership.MembershipView.State;
+import registry.rpc.membership.MembershipView.Peer;
+import registry.rpc.membership.MembershipView.State;
 
 class SystemdStatusTest {
     private static Peer peer(int number, boolean server, State state) {

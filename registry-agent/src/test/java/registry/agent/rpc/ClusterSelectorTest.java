@@ -10,10 +10,10 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import registry.agent.rpc.ClusterSelector.Selection;
-import registry.server.autopilot.ServerIdentity;
-import registry.server.autopilot.ServerMonitor.Response;
-import registry.server.membership.MembershipView;
-import registry.server.raft.Predecessor;
+import registry.rpc.membership.MembershipView;
+import registry.rpc.membership.Predecessor;
+import registry.rpc.membership.ServerIdentity;
+import registry.rpc.membership.ServerMonitor.Response;
 
 /** Runs the selector against a set of responding servers, with a clock in seconds. */
 class ClusterSelectorTest {

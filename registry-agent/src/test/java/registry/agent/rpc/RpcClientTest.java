@@ -34,20 +34,20 @@ import registry.rpc.Datacenters;
 import registry.rpc.Freshness;
 import registry.rpc.RemoteServer;
 import registry.rpc.RequestId;
+import registry.rpc.RpcProtocols;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.rpc.StreamingBody;
 import registry.rpc.WriteContext;
 import registry.rpc.encryption.Admission.Role;
+import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
 import registry.server.ServerRoutes;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.kv.KvEndpoint;
-import registry.server.membership.MembershipView;
 import registry.server.rpc.LeaderForwarder;
-import registry.server.rpc.RpcServer;
 
 @Execution(ExecutionMode.CONCURRENT)
 class RpcClientTest {
@@ -386,7 +386,7 @@ class RpcClientTest {
         opened.add(transport);
         transport.serve(
                 new Protocol(
-                        RpcServer.SERVICE,
+                        RpcProtocols.LAN,
                         name,
                         requests,
                         1 << 20,

@@ -33,12 +33,12 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.rpc.WriteContext;
 import registry.rpc.encryption.Keyring;
+import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.Transport;
 import registry.server.ServerRoutes;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.health.HealthEndpoint;
 import registry.server.kv.KvEndpoint;
-import registry.server.membership.MembershipView;
 import registry.server.rpc.LeaderForwarder;
 
 /** Servers of several datacenters, over real connections. */

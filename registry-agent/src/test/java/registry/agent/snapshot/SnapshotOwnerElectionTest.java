@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
-import registry.server.membership.MembershipView;
-import registry.server.membership.MembershipView.State;
+import registry.rpc.membership.MembershipView;
+import registry.rpc.membership.MembershipView.State;
 
 /** One server at a time saves snapshots. */
 class SnapshotOwnerElectionTest {

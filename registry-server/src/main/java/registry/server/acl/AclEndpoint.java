@@ -21,19 +21,19 @@ import registry.api.json.Json;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
 import registry.rpc.WriteContext;
-import registry.server.acl.policy.AccessLevel;
-import registry.server.acl.policy.AclDenials;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.CompiledPolicy;
-import registry.server.acl.policy.Permission;
-import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.TokenResolver;
+import registry.rpc.acl.AccessLevel;
+import registry.rpc.acl.AclDenials;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.CompiledPolicy;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
 import registry.server.config.AclConfig;
 import registry.server.dedup.DedupTable;
 import registry.server.raft.Consensus;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ServerRoute;
+import registry.server.rpc.TokenResolver;
 import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.TableDef;
@@ -418,8 +418,7 @@ public record AclEndpoint(
     }
 
     /**
-     * What the token of the request is given, for agents: a {@link
-     * registry.server.acl.policy.ResolvedToken}.
+     * What the token of the request is given, for agents: a {@link registry.rpc.acl.ResolvedToken}.
      */
     private ReadPlan grant(ServerRequest request) {
         return read(TokenResolver.SCOPE, (state, _) -> tokens.grant(state, request.token()));

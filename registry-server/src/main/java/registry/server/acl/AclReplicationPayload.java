@@ -6,7 +6,7 @@ import java.util.Set;
 import registry.api.AclPolicy;
 import registry.api.AclRole;
 import registry.api.AclToken;
-import registry.server.acl.policy.TokenResolver;
+import registry.server.rpc.TokenResolver;
 import registry.server.state.State;
 
 /**

@@ -17,8 +17,8 @@ import registry.api.HealthSummary.Subject;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
-import registry.server.acl.policy.TokenResolver;
 import registry.server.rpc.Proposer;
+import registry.server.rpc.TokenResolver;
 import registry.server.state.StateStore;
 
 /**

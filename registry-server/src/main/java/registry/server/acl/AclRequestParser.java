@@ -25,8 +25,8 @@ import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.GoDuration;
 import registry.api.json.Json;
 import registry.rpc.ServerRequest;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.Rule;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.Rule;
 import registry.server.state.Keys;
 import registry.server.state.State;
 

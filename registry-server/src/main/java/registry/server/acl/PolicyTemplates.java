@@ -12,9 +12,9 @@ import registry.api.AclGrants.NodeIdentity;
 import registry.api.AclGrants.ServiceIdentity;
 import registry.api.AclGrants.TemplatedPolicy;
 import registry.api.ApiException;
-import registry.server.acl.policy.AccessLevel;
-import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Rule;
+import registry.rpc.acl.AccessLevel;
+import registry.rpc.acl.Resource;
+import registry.rpc.acl.Rule;
 
 /** The rules that identities and templated policies stand for. Source: Consul's documentation */
 public final class PolicyTemplates {

@@ -12,7 +12,7 @@ import registry.api.AclObject;
 import registry.api.AclPolicy;
 import registry.api.AclRole;
 import registry.api.AclToken;
-import registry.server.acl.policy.Authorizer;
+import registry.rpc.acl.Authorizer;
 import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;

@@ -13,12 +13,12 @@ import registry.api.AclToken;
 import registry.api.ApiException;
 import registry.api.Node;
 import registry.common.util.Sha256;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.CompiledPolicy;
-import registry.server.acl.policy.DefaultPolicy;
-import registry.server.acl.policy.ResolvedToken;
-import registry.server.acl.policy.TokenResolver;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.CompiledPolicy;
+import registry.rpc.acl.DefaultPolicy;
+import registry.rpc.acl.ResolvedToken;
 import registry.server.catalog.CatalogTable;
+import registry.server.rpc.TokenResolver;
 import registry.server.state.Keys;
 import registry.server.state.State;
 
@@ -26,9 +26,6 @@ import registry.server.state.State;
 public final class StateTokenResolver implements TokenResolver {
     /** The digest of the token of a member's node, among its facts in gossip. */
     public static final String NODE_FACT = "node_token";
-
-    /** The accessor of every secret that is unknown while the default policy is {@code warn}. */
-    public static final String UNKNOWN_ACCESSOR = "unknown token";
 
     private static final int MOST_CALLERS = 10_000;
 
@@ -113,7 +110,7 @@ public final class StateTokenResolver implements TokenResolver {
         }
         if (token == null && defaultPolicy == DefaultPolicy.WARN) {
             // Clients may send what nobody looked at while access control was off.
-            token = AclTables.newToken(UNKNOWN_ACCESSOR, "", "", AclGrants.NONE, "");
+            token = AclTables.newToken(Authorizer.UNKNOWN_ACCESSOR, "", "", AclGrants.NONE, "");
         }
         if (token == null) {
             throw new ApiException(ApiException.Kind.FORBIDDEN, "ACL not found");

@@ -25,16 +25,18 @@ import registry.api.ApiException;
 import registry.api.AutopilotConfig;
 import registry.common.limit.LogRateLimiter;
 import registry.common.os.HeapMonitor;
+import registry.rpc.membership.MembershipView;
+import registry.rpc.membership.MembershipView.State;
+import registry.rpc.membership.Predecessor;
+import registry.rpc.membership.ServerIdentity;
+import registry.rpc.membership.ServerMonitor;
 import registry.rpc.transport.Transport;
 import registry.server.autopilot.Bootstrap.Step;
 import registry.server.autopilot.ServerMetadata.BootstrapVote;
 import registry.server.config.ServerConfig;
 import registry.server.leader.MemoryAdmissionControl;
-import registry.server.membership.MembershipView;
-import registry.server.membership.MembershipView.State;
 import registry.server.raft.Consensus;
 import registry.server.raft.JraftNode;
-import registry.server.raft.Predecessor;
 import registry.server.raft.RaftListener;
 import registry.server.raft.RaftStorage;
 import registry.server.raft.StateMachine;
@@ -214,7 +216,7 @@ public final class ClusterConsensus implements Consensus {
                 responding.stream()
                         .filter(server -> server.nodeId().equals(member.id()))
                         .findFirst()
-                        .map(ServerIdentity::serverFacts)
+                        .map(server -> ServerMetadata.of(server.facts()))
                         .or(() -> ServerMetadata.unverified(member))
                         .ifPresent(others::add);
             }

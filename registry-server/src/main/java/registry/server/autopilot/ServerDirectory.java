@@ -13,9 +13,11 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.common.net.IpAddresses;
+import registry.rpc.membership.MembershipView;
+import registry.rpc.membership.MembershipView.State;
+import registry.rpc.membership.ServerIdentity;
+import registry.rpc.membership.ServerMonitor;
 import registry.server.config.ServerConfig;
-import registry.server.membership.MembershipView;
-import registry.server.membership.MembershipView.State;
 import registry.server.raft.Consensus.Peer;
 import registry.server.raft.RaftStorage;
 

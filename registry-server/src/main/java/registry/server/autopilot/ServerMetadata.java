@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import registry.server.membership.MembershipView;
+import registry.rpc.membership.MembershipView;
 
 /**
  * A server's data in gossip, besides its address.
@@ -15,7 +15,7 @@ import registry.server.membership.MembershipView;
  * @param vote its bootstrap vote; {@link BootstrapVote#NONE} before
  */
 public record ServerMetadata(String raftId, String clusterId, int expect, BootstrapVote vote) {
-    private static final String RAFT_ID = "raft_id";
+    private static final String RAFT_ID = MembershipView.RAFT_ID;
     private static final String CLUSTER_ID = MembershipView.CLUSTER_ID;
     private static final String EXPECT = "expect";
     private static final String VOTE = "founders";

@@ -14,8 +14,9 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.UnaryOperator;
 import registry.common.os.DurableFiles;
-import registry.server.autopilot.ServerMonitor.Response;
-import registry.server.raft.Predecessor;
+import registry.rpc.membership.Predecessor;
+import registry.rpc.membership.ServerIdentity;
+import registry.rpc.membership.ServerMonitor.Response;
 
 /**
  * Decides whether this server's cluster has been replaced by a recovery with {@code peers.json}.

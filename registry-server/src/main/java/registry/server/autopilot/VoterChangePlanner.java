@@ -12,8 +12,8 @@ import java.util.Set;
 import java.util.function.BiPredicate;
 import java.util.stream.Stream;
 import registry.api.AutopilotConfig;
-import registry.server.membership.MembershipView;
-import registry.server.membership.MembershipView.State;
+import registry.rpc.membership.MembershipView;
+import registry.rpc.membership.MembershipView.State;
 import registry.server.raft.MemberChange;
 
 /**

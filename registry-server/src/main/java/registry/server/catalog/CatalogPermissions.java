@@ -8,9 +8,9 @@ import registry.api.CatalogRegistration;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.NodeService;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.Permission;
-import registry.server.acl.policy.Resource;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
 import registry.server.state.Keys;
 import registry.server.state.State;
 

@@ -1,6 +1,6 @@
 package registry.server.config;
 
-import registry.server.acl.policy.DefaultPolicy;
+import registry.rpc.acl.DefaultPolicy;
 
 /**
  * Access control of a server.

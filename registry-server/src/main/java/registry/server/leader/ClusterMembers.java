@@ -1,7 +1,7 @@
 package registry.server.leader;
 
 import java.util.List;
-import registry.server.membership.MembershipView;
+import registry.rpc.membership.MembershipView;
 import registry.server.raft.Consensus;
 
 /** Distinguishes the gossip members of this server's cluster from those of other clusters. */

@@ -8,8 +8,8 @@ import java.util.concurrent.Semaphore;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import registry.api.Node;
-import registry.server.membership.MembershipView;
-import registry.server.membership.MembershipView.ProbeResult;
+import registry.rpc.membership.MembershipView;
+import registry.rpc.membership.MembershipView.ProbeResult;
 import registry.server.state.Keys;
 
 /**

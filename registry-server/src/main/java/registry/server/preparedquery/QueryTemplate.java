@@ -16,7 +16,7 @@ import registry.api.ApiException;
 import registry.api.PreparedQuery;
 import registry.api.PreparedQuery.ServiceQuery;
 import registry.api.json.Json;
-import registry.server.filter.BoundedRegex;
+import registry.rpc.filter.BoundedRegex;
 
 /**
  * A query that is filled in from the name it is asked under. Whatever a template may hold, filling

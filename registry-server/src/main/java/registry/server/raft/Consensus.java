@@ -1,5 +1,4 @@
 package registry.server.raft;
-import registry.rpc.Freshness;
 
 import java.util.List;
 import java.util.Map;
@@ -7,6 +6,8 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 import registry.api.AutopilotConfig;
+import registry.rpc.Freshness;
+import registry.rpc.membership.Predecessor;
 
 /**
  * Orders commands. An acknowledged command survives any crash, and all servers apply the same

@@ -19,6 +19,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.os.HeapMonitor;
 import registry.common.util.Sha256;
+import registry.rpc.membership.Predecessor;
 import registry.server.storage.DamagedDatabaseException;
 import registry.server.storage.NodeStore;
 import registry.server.storage.RowBackups;

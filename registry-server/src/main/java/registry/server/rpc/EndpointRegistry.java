@@ -11,7 +11,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.RequestLimits;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
-import registry.server.acl.policy.Authorizer;
+import registry.rpc.acl.Authorizer;
 import registry.server.state.State;
 
 /**

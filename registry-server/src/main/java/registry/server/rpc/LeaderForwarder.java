@@ -16,6 +16,7 @@ import registry.rpc.Datacenters;
 import registry.rpc.Freshness;
 import registry.rpc.RemoteServer;
 import registry.rpc.RetryingServerClient;
+import registry.rpc.RpcProtocols;
 import registry.rpc.RpcRoute;
 import registry.rpc.RpcTarget;
 import registry.rpc.ServerClient;
@@ -110,7 +111,7 @@ public final class LeaderForwarder extends RetryingServerClient {
         this.transport = transport;
         this.self = address;
         this.here = RpcTarget.local(local);
-        this.protocol = RpcServer.clientProtocol(nodeId, connection -> {});
+        this.protocol = RpcProtocols.lanClient(nodeId, connection -> {});
         this.nodeId = nodeId;
         this.datacenters = datacenters;
         this.routes = routes;

@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 import registry.common.util.ByteArrays;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
-import registry.server.acl.policy.Authorizer;
+import registry.rpc.acl.Authorizer;
 import registry.server.state.State;
 
 /**

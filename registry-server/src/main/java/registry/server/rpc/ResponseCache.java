@@ -9,7 +9,7 @@ import registry.rpc.RouteFlag;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.rpc.StreamingBody;
-import registry.server.acl.policy.CompiledPolicy;
+import registry.rpc.acl.CompiledPolicy;
 
 /**
  * Caches responses by request and by the caller's ACL rules. An entry is valid while the index of

@@ -8,7 +8,6 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -23,12 +22,12 @@ import registry.rpc.Datacenters;
 import registry.rpc.RemoteServer;
 import registry.rpc.RetryingServerClient;
 import registry.rpc.RpcCodec;
+import registry.rpc.RpcProtocols;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.rpc.StreamingBody;
 import registry.rpc.WriteContext;
-import registry.rpc.encryption.Admission.Role;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.Protocol;
 
@@ -37,15 +36,9 @@ import registry.rpc.transport.Protocol;
  * interrupted when the caller cancels it or the connection ends.
  */
 public final class RpcServer implements PeerConnection.Handler {
-    /** RPC's byte in the handshake. */
-    public static final byte SERVICE = 2;
-
-    /** The same between datacenters, whose names are the IDs in the handshake. */
-    private static final byte FAR_SERVICE = 3;
 
     private static final Logger log = LoggerFactory.getLogger(RpcServer.class);
-    private static final int MAX_FRAME_BYTES = 32 << 20;
-    private static final int MAX_QUEUE_BYTES = 48 << 20;
+
     private static final int MAX_CALLS = 4096;
 
     private static final Executor WRITE_THREADS =
@@ -86,59 +79,12 @@ public final class RpcServer implements PeerConnection.Handler {
     }
 
     Protocol service(String nodeId) {
-        return protocol(SERVICE, nodeId, this);
+        return RpcProtocols.lanServer(nodeId, this);
     }
 
     /** For the servers of other datacenters. */
     Protocol farService(String datacenter) {
-        return protocol(FAR_SERVICE, datacenter, this);
-    }
-
-    /**
-     * For a process that sends requests.
-     *
-     * @param moved receives a connection when it begins and when it ends; must not block
-     */
-    public static Protocol clientProtocol(String nodeId, Consumer<PeerConnection> moved) {
-        return protocol(SERVICE, nodeId, new Caller(moved));
-    }
-
-    /**
-     * The same for a server that asks those of other datacenters.
-     *
-     * @param datacenter this server's own
-     */
-    public static Protocol farClientProtocol(String datacenter, Consumer<PeerConnection> moved) {
-        return protocol(FAR_SERVICE, datacenter, new Caller(moved));
-    }
-
-    private record Caller(Consumer<PeerConnection> moved) implements PeerConnection.Handler {
-        @Override
-        public void request(PeerConnection.Request request) {
-            request.refuse("no requests on this connection");
-        }
-
-        @Override
-        public void opened(PeerConnection peerConnection) {
-            moved.accept(peerConnection);
-        }
-
-        @Override
-        public void closed(PeerConnection peerConnection) {
-            moved.accept(peerConnection);
-        }
-    }
-
-    private static Protocol protocol(byte id, String self, PeerConnection.Handler handler) {
-        return new Protocol(
-                id,
-                self,
-                handler,
-                MAX_FRAME_BYTES,
-                MAX_QUEUE_BYTES,
-                Thread.ofVirtual().name("rpc-connection-", 0).factory(),
-                id == SERVICE ? Role.CLIENT : Role.FEDERATED,
-                id == SERVICE);
+        return RpcProtocols.wanServer(datacenter, this);
     }
 
     @Override

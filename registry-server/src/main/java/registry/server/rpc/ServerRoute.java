@@ -11,9 +11,9 @@ import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.CompiledPolicy;
-import registry.server.acl.policy.Permission;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.CompiledPolicy;
+import registry.rpc.acl.Permission;
 import registry.server.state.State;
 
 /**

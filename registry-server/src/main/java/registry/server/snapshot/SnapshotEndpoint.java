@@ -7,8 +7,8 @@ import registry.api.compat.RequestBodyDecoder;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
 import registry.rpc.ServerRequest;
-import registry.server.acl.policy.Permission;
-import registry.server.acl.policy.Resource;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
 import registry.server.raft.Consensus;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
@@ -49,15 +49,9 @@ public record SnapshotEndpoint(
     public static final List<ServerRoute<SnapshotEndpoint>> ROUTES =
             List.of(SAVE, STAGE, COMMIT, DROP);
 
-    /**
-     * Asks for an archive with every write that was acknowledged before.
-     *
-     * @param stale any server may answer with its own state, also without a leader
-     */
-    public static ServerRequest save(boolean stale) {
-        return ServerRequest.of(SAVE)
-                .with(stale ? Consistency.STALE : Consistency.CONSISTENT)
-                .streamed(true);
+    /** Returns a request for an archive that contains every write acknowledged so far. */
+    public static ServerRequest save() {
+        return ServerRequest.of(SAVE).with(Consistency.CONSISTENT).streamed(true);
     }
 
     private ApiResponse archive(State state) {

@@ -57,15 +57,6 @@ public final class Keys {
         return part.replace("\1", "\1\2").replace("\0", "\1\1");
     }
 
-    /** What both texts begin with; neither begins with the other. */
-    public static String common(String a, String b) {
-        int length = 0;
-        while (a.charAt(length) == b.charAt(length)) {
-            length++;
-        }
-        return a.substring(0, length);
-    }
-
     private static int compareBytes(String a, String b) {
         int shorter = Math.min(a.length(), b.length());
         for (int i = 0; i < shorter; i++) {

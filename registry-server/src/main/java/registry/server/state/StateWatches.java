@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import registry.api.json.Strings;
 
 /**
  * Queries that wait for a change below a path prefix. No thread waits here, and each is woken at
@@ -79,7 +80,7 @@ public final class StateWatches {
                 } else {
                     // The other prefixes of the path are no longer than what the two have in
                     // common.
-                    prefix = buckets.floorKey(Keys.common(path, prefix));
+                    prefix = buckets.floorKey(Strings.commonPrefix(path, prefix));
                 }
             }
         }

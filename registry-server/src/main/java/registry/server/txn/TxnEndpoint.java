@@ -17,7 +17,7 @@ import registry.rpc.Consistency;
 import registry.rpc.RequestLimits;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
-import registry.server.acl.policy.Authorizer;
+import registry.rpc.acl.Authorizer;
 import registry.server.catalog.RegistrationValidator;
 import registry.server.raft.Consensus;
 import registry.server.rpc.Proposer;

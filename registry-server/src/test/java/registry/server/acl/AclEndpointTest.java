@@ -31,14 +31,14 @@ import registry.api.AclToken;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.rpc.TokenContext;
+import registry.rpc.acl.CompiledPolicy;
+import registry.rpc.acl.DefaultPolicy;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.ResolvedToken;
+import registry.rpc.acl.Resource;
+import registry.rpc.membership.MembershipView;
 import registry.server.TestServer;
-import registry.server.acl.policy.CompiledPolicy;
-import registry.server.acl.policy.DefaultPolicy;
-import registry.server.acl.policy.Permission;
-import registry.server.acl.policy.ResolvedToken;
-import registry.server.acl.policy.Resource;
 import registry.server.config.AclConfig;
-import registry.server.membership.MembershipView;
 
 final class AclEndpointTest {
     private static final String ROOT = "root";

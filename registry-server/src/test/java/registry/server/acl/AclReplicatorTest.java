@@ -22,8 +22,8 @@ import registry.rpc.RetryingServerClient;
 import registry.rpc.RpcTarget;
 import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
+import registry.rpc.acl.DefaultPolicy;
 import registry.server.TestServer;
-import registry.server.acl.policy.DefaultPolicy;
 import registry.server.config.AclConfig;
 import registry.server.kv.KvEndpoint;
 

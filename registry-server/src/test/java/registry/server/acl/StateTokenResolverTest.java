@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.DefaultPolicy;
-import registry.server.acl.policy.Permission;
-import registry.server.acl.policy.Resource;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.DefaultPolicy;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
 import registry.server.state.State;
 
 final class StateTokenResolverTest {

@@ -14,9 +14,9 @@ import java.util.TreeSet;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.AutopilotConfig;
+import registry.rpc.membership.MembershipView;
+import registry.rpc.membership.MembershipView.State;
 import registry.server.autopilot.ServerMetadata.BootstrapVote;
-import registry.server.membership.MembershipView;
-import registry.server.membership.MembershipView.State;
 import registry.server.raft.MemberChange;
 
 /**

@@ -12,8 +12,9 @@ import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.server.autopilot.ServerMonitor.Response;
-import registry.server.raft.Predecessor;
+import registry.rpc.membership.Predecessor;
+import registry.rpc.membership.ServerIdentity;
+import registry.rpc.membership.ServerMonitor.Response;
 
 /** Server s2 of the cluster "old" evaluates the claim of a cluster that was recovered from s1. */
 class SuccessionTest {

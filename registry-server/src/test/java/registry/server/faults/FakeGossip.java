@@ -8,7 +8,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.ToIntFunction;
-import registry.server.membership.MembershipView;
+import registry.rpc.membership.MembershipView;
 
 /**
  * Gossip among servers of one process: who says what of itself, and what the others take it for.

@@ -19,10 +19,10 @@ import registry.api.ApiException;
 import registry.api.AutopilotConfig;
 import registry.api.KvWrite;
 import registry.rpc.BodyLimits;
+import registry.rpc.membership.MembershipView.State;
 import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
 import registry.server.faults.FaultyNetwork.Weather;
-import registry.server.membership.MembershipView.State;
 
 /** The servers of one cluster, which die and live again. */
 final class FaultCluster implements AutoCloseable {

@@ -10,9 +10,9 @@ import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
+import registry.rpc.membership.MembershipView.State;
 import registry.server.faults.FaultCluster.Node;
 import registry.server.faults.FaultyNetwork.Weather;
-import registry.server.membership.MembershipView.State;
 
 /** Does to a cluster whatever can happen to one, as its random numbers say. */
 final class Nemesis {

@@ -10,8 +10,8 @@ import org.junit.jupiter.api.Test;
 import registry.api.KvWrite;
 import registry.api.KvWrite.Verb;
 import registry.api.Session;
+import registry.rpc.membership.MembershipView;
 import registry.server.TestServer;
-import registry.server.membership.MembershipView;
 
 class KvEndpointTest {
     @AutoClose private final TestServer test = new TestServer();

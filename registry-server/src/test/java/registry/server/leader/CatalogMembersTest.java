@@ -10,9 +10,9 @@ import java.util.UUID;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import registry.rpc.membership.MembershipView;
 import registry.server.TestServer;
 import registry.server.health.summary.HealthSummaryEndpoint;
-import registry.server.membership.MembershipView;
 
 /** Checks what the catalog and the health summary make of the members of another cluster. */
 class CatalogMembersTest {

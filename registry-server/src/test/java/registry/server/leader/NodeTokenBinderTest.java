@@ -20,15 +20,15 @@ import org.junit.jupiter.params.provider.EnumSource;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.rpc.TokenContext;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.DefaultPolicy;
+import registry.rpc.membership.MembershipView;
 import registry.server.TestServer;
 import registry.server.acl.AclTables;
 import registry.server.acl.StateTokenResolver;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.DefaultPolicy;
 import registry.server.catalog.CatalogTable;
 import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
-import registry.server.membership.MembershipView;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
 

@@ -10,9 +10,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
+import registry.rpc.membership.MembershipView;
+import registry.rpc.membership.MembershipView.ProbeResult;
 import registry.server.TestServer;
-import registry.server.membership.MembershipView;
-import registry.server.membership.MembershipView.ProbeResult;
 
 class SerfHealthReconcilerTest {
     private static final String NODE_ID = "11111111-2222-3333-4444-555555555501";

@@ -8,7 +8,6 @@ import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.net.URL;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -37,12 +36,14 @@ import registry.rpc.Datacenters;
 import registry.rpc.RemoteServer;
 import registry.rpc.RequestId;
 import registry.rpc.RetryState;
+import registry.rpc.RpcProtocols;
 import registry.rpc.RpcRoute;
 import registry.rpc.RpcTarget;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
 import registry.rpc.WriteContext;
+import registry.rpc.acl.DefaultPolicy;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
 import registry.rpc.transport.Transport;
@@ -50,13 +51,15 @@ import registry.rpc.transport.TransportTls;
 import registry.server.ServerRoutes;
 import registry.server.TestRoutes;
 import registry.server.TestServer;
-import registry.server.acl.policy.DefaultPolicy;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.kv.KvEndpoint;
 
 /** One server that leads, one that only knows who does, and an asker, over real links. */
 class LeaderForwarderTest {
+    private static final Path CERTIFICATES =
+            Path.of("../registry-rpc/src/test/resources/registry/rpc/transport/tls");
+
     private final List<AutoCloseable> opened = new ArrayList<>();
     private final TestServer leader = own(new TestServer());
     private final Transport leaderHub = own(new Transport(() -> "", null));
@@ -181,7 +184,7 @@ class LeaderForwarderTest {
     private PeerDialer dial(InetSocketAddress to, @Nullable TransportTls tls) {
         Transport asker = own(new Transport(() -> "", tls));
         PeerDialer peer =
-                asker.dial("", RpcServer.clientProtocol("c1", connection -> {}), () -> to, 100);
+                asker.dial("", RpcProtocols.lanClient("c1", connection -> {}), () -> to, 100);
         await().until(() -> peer.connection() != null);
         return peer;
     }
@@ -189,8 +192,8 @@ class LeaderForwarderTest {
     private static TransportTls tls(String certificate, String key) throws Exception {
         var files = new ArrayList<Path>();
         for (String name : List.of("ca.pem", certificate, key)) {
-            URL file = Transport.class.getResource("tls/" + name);
-            files.add(name.isEmpty() ? null : Path.of(file.toURI()));
+
+            files.add(name.isEmpty() ? null : CERTIFICATES.resolve(name));
         }
         return new TransportTls(
                 new TransportTls.Config(
@@ -269,7 +272,7 @@ class LeaderForwarderTest {
             PeerDialer peer =
                     asker.dial(
                             "",
-                            RpcServer.clientProtocol("c1", connection -> {}),
+                            RpcProtocols.lanClient("c1", connection -> {}),
                             () -> followerAddress,
                             100);
             await().until(() -> peer.connection() != null);
@@ -552,7 +555,7 @@ class LeaderForwarderTest {
         PeerDialer peer =
                 asker.dial(
                         "",
-                        RpcServer.clientProtocol("c1", connection -> {}),
+                        RpcProtocols.lanClient("c1", connection -> {}),
                         () -> followerAddress,
                         20);
         long seed = Long.getLong("registry.seed", 1);

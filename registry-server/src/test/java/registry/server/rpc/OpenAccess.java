@@ -1,7 +1,7 @@
 package registry.server.rpc;
 
 import registry.rpc.ServerRequest;
-import registry.server.acl.policy.Authorizer;
+import registry.rpc.acl.Authorizer;
 import registry.server.state.State;
 
 /** Access control that is off. */

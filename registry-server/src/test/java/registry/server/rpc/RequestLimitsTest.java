@@ -35,13 +35,14 @@ import registry.rpc.ApiResponse;
 import registry.rpc.Datacenters;
 import registry.rpc.RemoteServer;
 import registry.rpc.RetryState;
+import registry.rpc.RpcProtocols;
 import registry.rpc.ServerRequest;
 import registry.rpc.TokenContext;
+import registry.rpc.acl.DefaultPolicy;
 import registry.rpc.transport.PeerDialer;
 import registry.rpc.transport.Transport;
 import registry.server.ServerRoutes;
 import registry.server.TestServer;
-import registry.server.acl.policy.DefaultPolicy;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.catalog.CatalogOp;
 import registry.server.catalog.CatalogTable;
@@ -82,7 +83,7 @@ class RequestLimitsTest {
         serverTransport.serve(rpc.service());
         InetSocketAddress address = serverTransport.listen(new InetSocketAddress("127.0.0.1", 0));
         PeerDialer dialer =
-                peerTransport.dial("", RpcServer.clientProtocol("c1", _ -> {}), () -> address, 100);
+                peerTransport.dial("", RpcProtocols.lanClient("c1", _ -> {}), () -> address, 100);
         await().until(() -> dialer.connection() != null);
         // A forwarded request bypasses the router, so only the server's own checks apply.
         remote = new RemoteServer("n1", dialer, true);
@@ -381,7 +382,7 @@ class RequestLimitsTest {
                 "root",
                 () -> {
                     byte[] archive =
-                            TestServer.get(test.ask(SnapshotEndpoint.save(false).streamed(false)))
+                            TestServer.get(test.ask(SnapshotEndpoint.save().streamed(false)))
                                     .body();
                     try {
                         new RestoreUploader(test.server).run(new ByteArrayInputStream(archive));

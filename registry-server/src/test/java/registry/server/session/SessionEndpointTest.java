@@ -18,8 +18,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.KvWrite;
 import registry.api.KvWrite.Verb;
 import registry.api.Session;
+import registry.rpc.membership.MembershipView;
 import registry.server.TestServer;
-import registry.server.membership.MembershipView;
 
 class SessionEndpointTest {
     private static final long SECOND = 1_000_000_000;

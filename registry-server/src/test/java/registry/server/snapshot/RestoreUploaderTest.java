@@ -24,10 +24,10 @@ import registry.api.ApiException;
 import registry.api.KvWrite;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
+import registry.rpc.membership.MembershipView;
 import registry.server.RandomWrites;
 import registry.server.TestServer;
 import registry.server.fsm.Fsm;
-import registry.server.membership.MembershipView;
 import registry.server.state.TableDef;
 
 /** What was saved comes back, all or nothing, and nobody sees an index fall. */
@@ -57,7 +57,7 @@ class RestoreUploaderTest {
     private static byte[] save(TestServer test) {
         var out = new ByteArrayOutputStream();
         try {
-            test.server.call(SnapshotEndpoint.save(false)).writeTo(out);
+            test.server.call(SnapshotEndpoint.save()).writeTo(out);
         } catch (IOException | InterruptedException e) {
             throw new IllegalStateException(e);
         }

@@ -22,7 +22,7 @@ import registry.rpc.encryption.GossipKey;
 import registry.rpc.encryption.Handshake;
 import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
-import registry.server.membership.MembershipView.ProbeResult;
+import registry.rpc.membership.MembershipView.ProbeResult;
 
 /** Makes the TCP connections of gossip, and ends those that use a key when it is removed. */
 public final class GossipSockets extends DefaultSocketFactory {

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 import registry.rpc.encryption.Handshake;
 import registry.rpc.encryption.Handshake.Session;
 import registry.rpc.encryption.Keyring;
-import registry.server.membership.MembershipView.ProbeResult;
+import registry.rpc.membership.MembershipView.ProbeResult;
 
 /**
  * A request on the gossip port that checks whether a particular node is running at an address.

@@ -16,7 +16,7 @@ import registry.rpc.RouteFlag;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
-import registry.server.acl.policy.Resource;
+import registry.rpc.acl.Resource;
 import registry.server.autopilot.RaftConfiguration;
 import registry.server.autopilot.RaftConfiguration.RaftServer;
 import registry.server.operator.OperatorEndpoint;

@@ -20,7 +20,9 @@ import registry.common.os.DurableFiles;
 import registry.common.os.PrivateFiles;
 import registry.consul.ConsulState;
 import registry.rpc.ApiResponse;
+import registry.rpc.Consistency;
 import registry.rpc.RouteFlag;
+import registry.rpc.ServerRequest;
 import registry.server.snapshot.RestoreUploader;
 import registry.server.snapshot.SnapshotArchive;
 import registry.server.snapshot.SnapshotEndpoint;
@@ -56,7 +58,11 @@ final class SnapshotRoutes {
 
     private ApiResponse save(ApiRequest request) throws InterruptedException {
         boolean stale = request.query().has("stale");
-        ApiResponse reply = reads.servers(request).call(SnapshotEndpoint.save(stale));
+        var save =
+                ServerRequest.of(SnapshotEndpoint.SAVE)
+                        .with(stale ? Consistency.STALE : Consistency.CONSISTENT)
+                        .streamed(true);
+        ApiResponse reply = reads.servers(request).call(save);
         return reply.withAll(ForwardingHandler.linesOf(reply));
     }
 

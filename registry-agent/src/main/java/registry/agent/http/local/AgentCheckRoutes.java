@@ -13,8 +13,8 @@ import registry.api.HealthCheck;
 import registry.api.compat.RequestBodyDecoder;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.Resource;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.Resource;
 
 /** {@code /v1/agent/check} and its kin: the checks this agent owns. Source: Consul 1.9.8. */
 record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {

@@ -7,7 +7,7 @@ import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
 import registry.agent.metrics.Metrics;
 import registry.rpc.ApiResponse;
-import registry.server.acl.policy.Resource;
+import registry.rpc.acl.Resource;
 
 /**
  * {@code /v1/agent/metrics} and {@code /v1/agent/host}: the process and its machine. Source: Consul

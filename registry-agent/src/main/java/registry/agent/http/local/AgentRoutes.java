@@ -18,10 +18,10 @@ import registry.api.compat.ConsulVersion;
 import registry.api.compat.GoBool;
 import registry.common.net.IpAddresses;
 import registry.rpc.ApiResponse;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.Permission;
-import registry.server.acl.policy.Resource;
-import registry.server.filter.Filter;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
+import registry.rpc.filter.Filter;
 
 /** {@code /v1/agent}: the agent itself, its members, its life. Source: Consul 1.9.8. */
 record AgentRoutes(AgentConfig config, Membership membership, AgentControl control) {

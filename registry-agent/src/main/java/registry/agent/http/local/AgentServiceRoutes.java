@@ -33,10 +33,10 @@ import registry.api.compat.WatchJsonDefaults;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.Permission;
-import registry.server.acl.policy.Resource;
-import registry.server.filter.Filter;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
+import registry.rpc.filter.Filter;
 
 /** {@code /v1/agent/service} and its kin: the services this agent owns. Source: Consul 1.9.8. */
 record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions permissions) {

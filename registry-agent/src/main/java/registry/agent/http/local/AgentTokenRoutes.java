@@ -17,10 +17,10 @@ import registry.rpc.ApiResponse;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.rpc.acl.AclDenials;
+import registry.rpc.acl.AclDenials.Refusal;
+import registry.rpc.acl.Resource;
 import registry.server.acl.AclEndpoint;
-import registry.server.acl.policy.AclDenials;
-import registry.server.acl.policy.AclDenials.Refusal;
-import registry.server.acl.policy.Resource;
 
 /** This agent's own tokens, and what it has refused to others. Source: Consul 1.9.8 */
 record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {

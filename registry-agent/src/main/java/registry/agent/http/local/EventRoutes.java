@@ -20,10 +20,10 @@ import registry.api.AgentService;
 import registry.api.ApiException;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.Permission;
-import registry.server.acl.policy.Resource;
-import registry.server.filter.BoundedRegex;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
+import registry.rpc.filter.BoundedRegex;
 
 /** {@code /v1/event}: user events, sent to all nodes. Source: Consul 1.9.8. */
 record EventRoutes(AgentConfig config, Membership membership, LocalState local) {

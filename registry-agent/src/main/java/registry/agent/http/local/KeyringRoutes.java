@@ -16,7 +16,7 @@ import registry.api.Member;
 import registry.api.compat.GoBool;
 import registry.api.compat.RequestBodyDecoder;
 import registry.rpc.ApiResponse;
-import registry.server.acl.policy.Resource;
+import registry.rpc.acl.Resource;
 
 /**
  * {@code /v1/operator/keyring}: the keys that gossip is encrypted with. The members of the WAN pool

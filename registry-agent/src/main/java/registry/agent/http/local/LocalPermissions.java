@@ -4,10 +4,10 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.http.route.ApiRequest;
 import registry.agent.local.LocalState;
 import registry.api.HealthCheck;
-import registry.server.acl.policy.AccessLevel;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.Permission;
-import registry.server.acl.policy.Resource;
+import registry.rpc.acl.AccessLevel;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
 
 /**
  * The rights that this agent's services and checks need. A check needs those of its service, or

@@ -10,7 +10,7 @@ import registry.agent.http.route.UnboundedBody;
 import registry.api.ApiException;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
-import registry.server.acl.policy.Resource;
+import registry.rpc.acl.Resource;
 
 /**
  * {@code /v1/agent/monitor}: the agent's log as it is written. Source: Consul 1.9.8.

@@ -9,7 +9,7 @@ import registry.agent.http.route.RouteTable;
 import registry.api.ApiException;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
-import registry.server.acl.policy.Resource;
+import registry.rpc.acl.Resource;
 
 /**
  * What clients of Consul ask for and a registry does not have: a service mesh, network coordinates,

@@ -28,15 +28,14 @@ import registry.rpc.ApiResponse;
 import registry.rpc.RequestLimits;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.rpc.acl.AccessLevel;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.CompiledPolicy;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.ResolvedToken;
+import registry.rpc.acl.Resource;
+import registry.rpc.acl.Rule;
 import registry.server.acl.AclEndpoint;
-import registry.server.acl.StateTokenResolver;
-import registry.server.acl.policy.AccessLevel;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.CompiledPolicy;
-import registry.server.acl.policy.Permission;
-import registry.server.acl.policy.ResolvedToken;
-import registry.server.acl.policy.Resource;
-import registry.server.acl.policy.Rule;
 
 /**
  * Knows what tokens may do, for what this agent decides itself. The rights of each token in use are
@@ -277,7 +276,7 @@ public final class AclCache {
             load(secret);
             String accessor = of(secret).accessor();
             return !accessor.equals(Authorizer.ANONYMOUS)
-                    && !accessor.equals(StateTokenResolver.UNKNOWN_ACCESSOR);
+                    && !accessor.equals(Authorizer.UNKNOWN_ACCESSOR);
         } catch (ApiException e) {
             if (e.kind() == ApiException.Kind.FORBIDDEN) {
                 return false;
@@ -315,7 +314,7 @@ public final class AclCache {
 
         boolean isConfirmed() {
             ResolvedToken known = grant;
-            return known != null && !known.accessorId().equals(StateTokenResolver.UNKNOWN_ACCESSOR);
+            return known != null && !known.accessorId().equals(Authorizer.UNKNOWN_ACCESSOR);
         }
 
         void evict() {

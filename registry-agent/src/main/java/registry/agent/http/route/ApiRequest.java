@@ -9,7 +9,7 @@ import registry.api.json.Json;
 import registry.common.limit.ClientKey;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
-import registry.server.acl.policy.Authorizer;
+import registry.rpc.acl.Authorizer;
 
 /**
  * One request as handlers see it.

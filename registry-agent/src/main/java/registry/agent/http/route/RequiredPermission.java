@@ -1,10 +1,10 @@
 package registry.agent.http.route;
 
 import org.jspecify.annotations.Nullable;
-import registry.server.acl.policy.AccessLevel;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.Permission;
-import registry.server.acl.policy.Resource;
+import registry.rpc.acl.AccessLevel;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
 
 /**
  * What a route needs of the token of a request, and who checks it. Source: Consul's ACL

@@ -5,10 +5,10 @@ import java.util.List;
 import registry.api.HealthSummary.Finding;
 import registry.api.HealthSummary.State;
 import registry.api.HealthSummary.Subject;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.Permission;
-import registry.server.acl.policy.Resource;
-import registry.server.membership.MembershipView.Peer;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
+import registry.rpc.membership.MembershipView.Peer;
 
 /**
  * Reports gossip members that belong to another cluster, with the commands that fix the problem.

@@ -13,11 +13,11 @@ import java.util.stream.Stream;
 import registry.api.HealthSummary.Finding;
 import registry.api.HealthSummary.State;
 import registry.api.HealthSummary.Subject;
-import registry.server.acl.policy.Authorizer;
-import registry.server.acl.policy.Permission;
-import registry.server.acl.policy.Resource;
-import registry.server.membership.MembershipView;
-import registry.server.membership.MembershipView.Peer;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
+import registry.rpc.membership.MembershipView;
+import registry.rpc.membership.MembershipView.Peer;
 
 /**
  * Reports the problems that agents publish through gossip: expiring certificates, failed

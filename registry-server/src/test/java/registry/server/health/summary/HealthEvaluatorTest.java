@@ -20,10 +20,10 @@ import registry.api.HealthSummary.Finding;
 import registry.api.KvWrite;
 import registry.api.Session;
 import registry.api.json.Json;
+import registry.rpc.membership.MembershipView;
 import registry.server.TestServer;
 import registry.server.health.summary.HealthEvaluator.Absence;
 import registry.server.health.summary.HealthEvaluator.Absent;
-import registry.server.membership.MembershipView;
 import registry.server.state.State;
 
 /** Tests the states and messages of the health summary. */

@@ -10,10 +10,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.HealthSummary.Finding;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.membership.MembershipView;
+import registry.rpc.membership.MembershipView.State;
 import registry.server.TestServer.FakeMembers;
-import registry.server.acl.policy.Authorizer;
-import registry.server.membership.MembershipView;
-import registry.server.membership.MembershipView.State;
 
 class MemberFindingsTest {
     /** The lifetimes are one year (the default of {@code registry tls}) and one day. */

@@ -1,0 +1,39 @@
+package registry.rpc.acl;
+
+import java.util.Arrays;
+import java.util.Locale;
+import java.util.Optional;
+
+/** What rules are about. Source: Consul's rule language */
+public enum Resource {
+    AGENT(true),
+    EVENT(true),
+    KEY(true),
+    NODE(true),
+    QUERY(true),
+    SERVICE(true),
+    SESSION(true),
+    ACL(false),
+    KEYRING(false),
+    OPERATOR(false);
+
+    private final boolean named;
+
+    Resource(boolean named) {
+        this.named = named;
+    }
+
+    /** Whether its rules are about a name or a prefix of names; the others have one rule. */
+    public boolean isNamed() {
+        return named;
+    }
+
+    public static Optional<Resource> of(String word) {
+        return Arrays.stream(values()).filter(each -> each.toString().equals(word)).findFirst();
+    }
+
+    @Override
+    public String toString() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+}

@@ -1,0 +1,136 @@
+package registry.rpc.acl;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.TextNode;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
+import registry.api.ApiException;
+import registry.api.json.Json;
+import registry.common.hcl.HclParser;
+
+/**
+ * One rule of a policy.
+ *
+ * @param prefix whether it is about all names that begin with {@code name}
+ * @param name empty, with {@code prefix}, for a resource without names
+ */
+public record Rule(Resource resource, boolean prefix, String name, AccessLevel access) {
+    private static final String PREFIX = "_prefix";
+
+    /** Resources of Consul that do not exist here: their rules are kept as text only. */
+    private static final Set<String> NOT_HERE = Set.of("mesh", "peering");
+
+    /**
+     * Reads the rules of a policy before it is stored.
+     *
+     * @param text HCL, or JSON of the same shape; empty for no rules
+     * @throws ApiException REFUSED for the first thing that is wrong
+     */
+    public static List<Rule> parse(String text) {
+        return parse(
+                text,
+                unknown -> {
+                    throw unreadable("unknown name \"" + unknown + '"');
+                });
+    }
+
+    /** Like {@link #parse(String)}, but passes over names that Consul ignores. */
+    static List<Rule> parse(String text, Consumer<String> unknown) {
+        var reader = new Reader(unknown);
+        tree(text).properties().forEach(member -> reader.add(member.getKey(), member.getValue()));
+        return List.copyOf(reader.rules);
+    }
+
+    private static JsonNode tree(String text) {
+        try {
+            return text.stripLeading().startsWith("{")
+                    ? Json.tree(text.getBytes(StandardCharsets.UTF_8))
+                    : HclParser.parse(text);
+        } catch (HclParser.SyntaxException e) {
+            throw unreadable("At %d:%d: %s".formatted(e.line(), e.column(), e.getMessage()));
+        } catch (UncheckedIOException e) {
+            throw unreadable(String.valueOf(e.getCause()).lines().findFirst().orElse(""));
+        }
+    }
+
+    private static ApiException unreadable(String why) {
+        return ApiException.refused("Failed to parse ACL rules: " + why);
+    }
+
+    @Override
+    public String toString() {
+        return resource.isNamed()
+                ? "%s%s %s { policy = \"%s\" }"
+                        .formatted(resource, prefix ? PREFIX : "", TextNode.valueOf(name), access)
+                : "%s = \"%s\"".formatted(resource, access);
+    }
+
+    private record Reader(List<Rule> rules, Consumer<String> unknown) {
+        Reader(Consumer<String> unknown) {
+            this(new ArrayList<>(), unknown);
+        }
+
+        void add(String word, JsonNode value) {
+            boolean prefix = word.endsWith(PREFIX);
+            String kind = prefix ? word.substring(0, word.length() - PREFIX.length()) : word;
+            Resource resource = Resource.of(kind).orElse(null);
+            if (NOT_HERE.contains(word)) {
+                access(Resource.OPERATOR, "", value);
+            } else if (resource == null || prefix && !resource.isNamed()) {
+                unknown.accept(word);
+            } else if (!resource.isNamed()) {
+                rules.add(new Rule(resource, true, "", access(resource, "", value)));
+            } else {
+                for (JsonNode named : objects(word, value)) {
+                    for (var block : named.properties()) {
+                        for (JsonNode rule : objects(word, block.getValue())) {
+                            AccessLevel access = granted(resource, block.getKey(), rule);
+                            rules.add(new Rule(resource, prefix, block.getKey(), access));
+                        }
+                    }
+                }
+            }
+        }
+
+        /** JSON and repeated blocks may have a list of objects where one is meant. */
+        private static Iterable<JsonNode> objects(String word, JsonNode value) {
+            Iterable<JsonNode> objects = value.isArray() ? value : List.of(value);
+            for (JsonNode object : objects) {
+                if (!object.isObject()) {
+                    throw unreadable("expected %s \"NAME\" { policy = \"…\" }".formatted(word));
+                }
+            }
+            return objects;
+        }
+
+        private AccessLevel granted(Resource resource, String name, JsonNode rule) {
+            for (var member : rule.properties()) {
+                switch (member.getKey()) {
+                    case "policy" -> {}
+                    // There are no intentions here: what is said of them is kept as text only.
+                    case "intentions" -> access(resource, name, member.getValue());
+                    default -> unknown.accept(member.getKey());
+                }
+            }
+            return access(resource, name, rule.path("policy"));
+        }
+
+        private static AccessLevel access(Resource resource, String name, JsonNode value) {
+            String word = value.asText();
+            AccessLevel access = AccessLevel.of(word).orElse(null);
+            if (access == null || access == AccessLevel.LIST && resource != Resource.KEY) {
+                throw ApiException.refused(
+                        "Invalid %s policy: \"%s\"%s, expected read, write%s or deny",
+                        resource,
+                        word,
+                        resource.isNamed() ? " for \"" + name + '"' : "",
+                        resource == Resource.KEY ? ", list" : "");
+            }
+            return access;
+        }
+    }
+}

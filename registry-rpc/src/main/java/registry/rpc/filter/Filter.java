@@ -1,0 +1,276 @@
+package registry.rpc.filter;
+
+import com.fasterxml.jackson.databind.JavaType;
+import com.fasterxml.jackson.databind.introspect.AnnotatedMember;
+import com.google.re2j.Pattern;
+import com.google.re2j.PatternSyntaxException;
+import java.lang.ref.WeakReference;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import registry.api.ApiException;
+import registry.api.compat.GoBool;
+import registry.api.json.Json;
+import registry.rpc.filter.Expression.And;
+import registry.rpc.filter.Expression.Match;
+import registry.rpc.filter.Expression.Not;
+import registry.rpc.filter.Expression.Operator;
+import registry.rpc.filter.Expression.Or;
+
+/**
+ * Makes the test of a record out of a filter. Selectors are the names that members have in JSON.
+ * Source: Consul 1.9.8
+ */
+public final class Filter {
+    private static final String REFUSED = "Failed to create boolean expression evaluator: ";
+
+    private static final Duration LIMIT = Duration.ofSeconds(2);
+
+    /** Members that no filter may ask. */
+    private static final List<String> HIDDEN =
+            List.of("ContentHash", "CreateIndex", "Definition", "ModifyIndex");
+
+    private static final ClassValue<Map<String, AnnotatedMember>> MEMBERS =
+            new ClassValue<>() {
+                @Override
+                protected Map<String, AnnotatedMember> computeValue(Class<?> type) {
+                    var config = Json.mapper().getSerializationConfig();
+                    var members = new HashMap<String, AnnotatedMember>();
+                    config.introspect(config.constructType(type))
+                            .findProperties()
+                            .forEach(member -> members.put(member.getName(), member.getAccessor()));
+                    members.keySet().removeAll(HIDDEN);
+                    members.values().forEach(member -> member.fixAccess(true));
+                    return members;
+                }
+            };
+
+    private Filter() {}
+
+    /**
+     * The predicate for {@code text}; an empty text accepts every record.
+     *
+     * @throws ApiException with Consul's message when it is not a filter, or names a member that
+     *     the records do not have
+     */
+    public static <T> Predicate<T> of(String text, Class<T> type) {
+        if (text.isEmpty()) {
+            return row -> true;
+        }
+        // A compiled filter can take a thousand times the memory of its text. Thousands of blocking
+        // queries may wait, so the garbage collector may drop it between evaluations.
+        var compiled = new AtomicReference<>(new WeakReference<>(compile(text, type)));
+        return limited(row -> {
+            Predicate<Object> test = compiled.get().get();
+            if (test == null) {
+                test = compile(text, type);
+                compiled.set(new WeakReference<>(test));
+            }
+            return test.test(row);
+        });
+    }
+
+    private static Predicate<Object> compile(String text, Class<?> type) {
+        try {
+            return test(FilterParser.parse(text), Json.mapper().constructType(type));
+        } catch (FilterParser.FilterSyntaxException e) {
+            throw ApiException.refused(REFUSED + e.text());
+        }
+    }
+
+    /** The same test until it has taken too long for all records together. */
+    private static <T> Predicate<T> limited(Predicate<Object> test) {
+        var worked = new AtomicLong();
+        return row -> {
+            long begin = System.nanoTime();
+            boolean taken = test.test(row);
+            if (worked.addAndGet(System.nanoTime() - begin) > LIMIT.toNanos()) {
+                throw ApiException.badRequest(
+                        "the filter needs more than %d s for this data", LIMIT.toSeconds());
+            }
+            return taken;
+        };
+    }
+
+    private static Predicate<Object> test(Expression expression, JavaType type)
+            throws FilterParser.FilterSyntaxException {
+        return switch (expression) {
+            case Or(List<Expression> operands) -> anyReturns(true, operands, type);
+            case And(List<Expression> operands) -> anyReturns(false, operands, type).negate();
+            case Not(Expression of) -> test(of, type).negate();
+            case Match match -> member(match, 0, type);
+        };
+    }
+
+    /** Returns a predicate that is true if any operand evaluates to {@code result}. */
+    private static Predicate<Object> anyReturns(
+            boolean result, List<Expression> operands, JavaType type)
+            throws FilterParser.FilterSyntaxException {
+        var tests = new ArrayList<Predicate<Object>>();
+        for (Expression operand : operands) {
+            tests.add(test(operand, type));
+        }
+        return row -> {
+            for (Predicate<Object> test : tests) {
+                if (test.test(row) == result) {
+                    return true;
+                }
+            }
+            return false;
+        };
+    }
+
+    /** The test of a record's member that stands at {@code depth} of the selector. */
+    private static Predicate<Object> member(Match match, int depth, JavaType record)
+            throws FilterParser.FilterSyntaxException {
+        AnnotatedMember member =
+                depth < match.selector().size()
+                        ? MEMBERS.get(record.getRawClass()).get(match.selector().get(depth))
+                        : null;
+        if (member == null) {
+            throw notValid(match);
+        }
+        Predicate<@Nullable Object> test = value(match, depth + 1, member.getType());
+        return row -> test.test(member.getValue(row));
+    }
+
+    /** The test of a value, to which the selector leads before {@code depth}. */
+    private static Predicate<@Nullable Object> value(Match match, int depth, JavaType type)
+            throws FilterParser.FilterSyntaxException {
+        boolean negated = match.negated();
+        Class<?> raw = type.getRawClass();
+        if (type.isMapLikeType()) {
+            return map(match, depth, type.getContentType());
+        }
+        if (type.isCollectionLikeType()) {
+            return collection(match, depth, type.getContentType());
+        }
+        if (raw.isRecord()) {
+            Predicate<Object> test = member(match, depth, type);
+            return value -> value == null ? negated : test.test(value);
+        }
+        if (depth < match.selector().size()) {
+            throw notValid(match);
+        }
+        if (raw == String.class) {
+            Predicate<String> test = text(match);
+            return value -> test.test(String.valueOf(value));
+        }
+        if (raw == boolean.class) {
+            only(match, Operator.EQUAL);
+            Boolean wanted = GoBool.parse(match.value());
+            if (wanted == null) {
+                throw coercion(match, "ParseBool", "invalid syntax");
+            }
+            return value -> wanted.equals(value) != negated;
+        }
+        if (raw == int.class || raw == long.class) {
+            only(match, Operator.EQUAL);
+            long wanted = number(match);
+            return value -> (value instanceof Number n && n.longValue() == wanted) != negated;
+        }
+        throw notValid(match);
+    }
+
+    /** The keys of a map, or the value of the key that the selector has. */
+    private static Predicate<@Nullable Object> map(Match match, int depth, JavaType values)
+            throws FilterParser.FilterSyntaxException {
+        if (depth == match.selector().size()) {
+            only(match, Operator.IN, Operator.IS_EMPTY);
+            return value -> holds(match, value instanceof Map<?, ?> map ? map.keySet() : List.of());
+        }
+        String key = match.selector().get(depth);
+        Predicate<@Nullable Object> test = value(match, depth + 1, values);
+        return value -> {
+            Object found = value instanceof Map<?, ?> map ? map.get(key) : null;
+            return found == null ? match.negated() : test.test(found);
+        };
+    }
+
+    /** Texts in a list, or any of its records. */
+    private static Predicate<@Nullable Object> collection(Match match, int depth, JavaType elements)
+            throws FilterParser.FilterSyntaxException {
+        boolean texts = elements.hasRawClass(String.class);
+        if (depth == match.selector().size()) {
+            only(match, Operator.IS_EMPTY, texts ? Operator.IN : Operator.IS_EMPTY);
+            return value -> holds(match, value instanceof Collection<?> all ? all : List.of());
+        }
+        if (texts) {
+            throw notValid(match);
+        }
+        Predicate<Object> test = member(match, depth, elements);
+        return value -> value instanceof Collection<?> all && all.stream().anyMatch(test);
+    }
+
+    private static boolean holds(Match match, Collection<?> all) {
+        boolean found =
+                match.operator() == Operator.IS_EMPTY ? all.isEmpty() : all.contains(match.value());
+        return found != match.negated();
+    }
+
+    private static Predicate<String> text(Match match) throws FilterParser.FilterSyntaxException {
+        String value = match.value();
+        boolean negated = match.negated();
+        return switch (match.operator()) {
+            case EQUAL -> text -> text.equals(value) != negated;
+            case IN -> text -> text.contains(value) != negated;
+            case MATCHES -> {
+                Pattern regex = regex(match);
+                yield text -> regex.matcher(text).find() != negated;
+            }
+            case IS_EMPTY -> throw wrongOperator(match);
+        };
+    }
+
+    private static Pattern regex(Match match) throws FilterParser.FilterSyntaxException {
+        try {
+            return BoundedRegex.compile(match.value());
+        } catch (PatternSyntaxException e) {
+            throw new FilterParser.FilterSyntaxException(
+                    "Failed to compile regular expression for selector \"%s\": error parsing regexp: %s: `%s`"
+                            .formatted(match.selectorText(), e.getDescription(), e.getPattern()));
+        }
+    }
+
+    private static long number(Match match) throws FilterParser.FilterSyntaxException {
+        try {
+            return Long.decode(match.value());
+        } catch (NumberFormatException e) {
+            boolean tooLarge = match.value().matches("-?[0-9]+");
+            throw coercion(match, "ParseInt", tooLarge ? "value out of range" : "invalid syntax");
+        }
+    }
+
+    private static FilterParser.FilterSyntaxException coercion(
+            Match match, String function, String why) {
+        return new FilterParser.FilterSyntaxException(
+                "Failed to coerce value \"%s\" for selector \"%s\": strconv.%s: parsing \"%s\": %s"
+                        .formatted(
+                                match.value(), match.selectorText(), function, match.value(), why));
+    }
+
+    private static void only(Match match, Operator... allowed)
+            throws FilterParser.FilterSyntaxException {
+        if (!List.of(allowed).contains(match.operator())) {
+            throw wrongOperator(match);
+        }
+    }
+
+    private static FilterParser.FilterSyntaxException wrongOperator(Match match) {
+        return new FilterParser.FilterSyntaxException(
+                "Invalid match operator \"%s\" for selector \"%s\""
+                        .formatted(match.operatorText(), match.selectorText()));
+    }
+
+    private static FilterParser.FilterSyntaxException notValid(Match match) {
+        return new FilterParser.FilterSyntaxException(
+                "Selector \"%s\" is not valid".formatted(match.selectorText()));
+    }
+}

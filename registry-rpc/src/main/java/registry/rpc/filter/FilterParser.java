@@ -1,0 +1,242 @@
+package registry.rpc.filter;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import registry.rpc.filter.Expression.And;
+import registry.rpc.filter.Expression.Match;
+import registry.rpc.filter.Expression.Not;
+import registry.rpc.filter.Expression.Operator;
+import registry.rpc.filter.Expression.Or;
+
+/** Reads a filter in one pass with bounded recursion. */
+final class FilterParser {
+    static final int MAX_LENGTH = 64 << 10;
+
+    /** Of parentheses and negations inside each other. */
+    static final int MAX_DEPTH = 16;
+
+    /** The limit for all regular expressions of a filter together. */
+    private static final int MAX_REGEX_SIZE = 5_000;
+
+    /** Why a text is no filter. */
+    static final class FilterSyntaxException extends Exception {
+        private static final long serialVersionUID = 1L;
+
+        FilterSyntaxException(String message) {
+            super(message, null, false, false);
+        }
+
+        String text() {
+            return String.valueOf(getMessage());
+        }
+    }
+
+    /** A name; a number; a text in backquotes, as it stands, or in quotes, with escapes; a sign. */
+    private static final Pattern TOKEN =
+            Pattern.compile(
+                    "(?<name>[a-zA-Z][a-zA-Z0-9_]*)"
+                            + "|(?<number>-?(?:0|[1-9][0-9]*)(?:\\.[0-9]+)?(?=\\z|[) \\t\\r\\n]))"
+                            + "|`(?<raw>[^`]*)`"
+                            + "|\"(?<text>(?:[^\"\\\\]++|\\\\[ntr\"\\\\])*+)\""
+                            + "|==|!=|[().\\[\\]]");
+
+    private static final Pattern BLANKS = Pattern.compile("[ \\t\\r\\n]*");
+
+    /** What follows a selector, of which "not" may be the name. */
+    private static final Set<String> AFTER_SELECTOR =
+            Set.of("==", "!=", "in", "is", "contains", "matches", ".", "[");
+
+    private enum Type {
+        NAME,
+        VALUE,
+        SIGN,
+        END
+    }
+
+    /**
+     * @param at where it begins in the filter
+     */
+    private record Token(Type type, String text, int at) {
+        /** Whether this is a word or a sign of the language; the same in quotes is a value. */
+        boolean is(String word) {
+            return text.equals(word) && type != Type.VALUE;
+        }
+    }
+
+    private final List<Token> tokens;
+    private int next;
+    private int depth;
+    private long regexSize;
+
+    private FilterParser(List<Token> tokens) {
+        this.tokens = tokens;
+    }
+
+    static Expression parse(String text) throws FilterSyntaxException {
+        if (text.length() > MAX_LENGTH) {
+            throw new FilterSyntaxException(
+                    "the expression has %d characters, at most %d are read"
+                            .formatted(text.length(), MAX_LENGTH));
+        }
+        var parser = new FilterParser(tokens(text));
+        Expression expression = parser.or();
+        if (parser.peek().type() != Type.END) {
+            throw parser.expected("\"and\", \"or\" or the end");
+        }
+        return expression;
+    }
+
+    private static List<Token> tokens(String text) throws FilterSyntaxException {
+        var tokens = new ArrayList<Token>();
+        Matcher blanks = BLANKS.matcher(text);
+        Matcher token = TOKEN.matcher(text);
+        int at = 0;
+        while (blanks.region(at, text.length()).lookingAt() && blanks.end() < text.length()) {
+            at = blanks.end();
+            if (!token.region(at, text.length()).lookingAt()) {
+                throw new FilterSyntaxException(
+                        "character %d: neither a name nor a number, put values in quotes"
+                                .formatted(at + 1));
+            }
+            String quoted = token.group("text");
+            String value = quoted == null ? token.group("raw") : quoted.translateEscapes();
+            if (token.group("name") != null) {
+                tokens.add(new Token(Type.NAME, token.group(), at));
+            } else if (token.group("number") != null || value != null) {
+                tokens.add(new Token(Type.VALUE, value == null ? token.group() : value, at));
+            } else {
+                tokens.add(new Token(Type.SIGN, token.group(), at));
+            }
+            at = token.end();
+        }
+        tokens.add(new Token(Type.END, "", text.length()));
+        return tokens;
+    }
+
+    private Expression or() throws FilterSyntaxException {
+        var operands = new ArrayList<Expression>();
+        do {
+            operands.add(and());
+        } while (take("or"));
+        return operands.size() == 1 ? operands.getFirst() : new Or(operands);
+    }
+
+    private Expression and() throws FilterSyntaxException {
+        var operands = new ArrayList<Expression>();
+        do {
+            operands.add(unary());
+        } while (take("and"));
+        return operands.size() == 1 ? operands.getFirst() : new And(operands);
+    }
+
+    private Expression unary() throws FilterSyntaxException {
+        boolean not =
+                peek().is("not") && AFTER_SELECTOR.stream().noneMatch(tokens.get(next + 1)::is);
+        if (!not && !peek().is("(")) {
+            return match();
+        }
+        next++;
+        if (++depth > MAX_DEPTH) {
+            throw new FilterSyntaxException("more than " + MAX_DEPTH + " levels inside each other");
+        }
+        Expression inner = not ? new Not(unary()) : or();
+        depth--;
+        if (!not) {
+            require(")");
+        }
+        return inner;
+    }
+
+    private Match match() throws FilterSyntaxException {
+        boolean isSelector = peek().type() == Type.NAME;
+        List<String> selector = isSelector ? selector() : List.of();
+        String value = isSelector ? String.join(".", selector) : value();
+        if (isSelector && take("==")) {
+            return new Match(selector, Operator.EQUAL, false, value());
+        }
+        if (isSelector && take("!=")) {
+            return new Match(selector, Operator.EQUAL, true, value());
+        }
+        if (isSelector && take("is")) {
+            boolean negated = take("not");
+            require("empty");
+            return new Match(selector, Operator.IS_EMPTY, negated, "");
+        }
+        boolean negated = take("not");
+        if (isSelector && take("contains")) {
+            return new Match(selector, Operator.IN, negated, value());
+        }
+        if (isSelector && take("matches")) {
+            return new Match(selector, Operator.MATCHES, negated, regex());
+        }
+        if (!take("in")) {
+            throw expected("an operator");
+        }
+        return new Match(selector(), Operator.IN, negated, value);
+    }
+
+    /** Names with dots between them, or in brackets and quotes. */
+    private List<String> selector() throws FilterSyntaxException {
+        var names = new ArrayList<String>();
+        do {
+            names.add(take(Type.NAME, "a name"));
+            while (take("[")) {
+                names.add(take(Type.VALUE, "a text in quotes"));
+                require("]");
+            }
+        } while (take("."));
+        return names;
+    }
+
+    private String value() throws FilterSyntaxException {
+        return peek().type() == Type.NAME
+                ? String.join(".", selector())
+                : take(Type.VALUE, "a value");
+    }
+
+    private String regex() throws FilterSyntaxException {
+        String regex = value();
+        regexSize += BoundedRegex.size(regex);
+        if (regexSize > MAX_REGEX_SIZE) {
+            throw new FilterSyntaxException(
+                    "the regular expressions are too large: together they have more than %d steps"
+                            .formatted(MAX_REGEX_SIZE));
+        }
+        return regex;
+    }
+
+    private Token peek() {
+        return tokens.get(next);
+    }
+
+    private boolean take(String word) {
+        boolean there = peek().is(word);
+        next += there ? 1 : 0;
+        return there;
+    }
+
+    private String take(Type type, String what) throws FilterSyntaxException {
+        if (peek().type() != type) {
+            throw expected(what);
+        }
+        return tokens.get(next++).text();
+    }
+
+    private void require(String word) throws FilterSyntaxException {
+        if (!take(word)) {
+            throw expected('"' + word + '"');
+        }
+    }
+
+    private FilterSyntaxException expected(String what) {
+        return new FilterSyntaxException(
+                "character %d: expected %s, found %s"
+                        .formatted(
+                                peek().at() + 1,
+                                what,
+                                peek().type() == Type.END ? "the end" : '"' + peek().text() + '"'));
+    }
+}

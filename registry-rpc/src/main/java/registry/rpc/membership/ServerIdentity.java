@@ -1,0 +1,51 @@
+package registry.rpc.membership;
+
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedMap;
+
+/**
+ * The identity that a server reports on the RPC port. Unlike a gossip record, which any member can
+ * forge, this comes from a peer that has passed admission as a server.
+ *
+ * @param address the server's advertised RPC address as {@code ip:port}
+ * @param facts the same facts that the server publishes in gossip
+ * @param predecessors the clusters that this server's cluster replaced through {@code peers.json}
+ * @param hasLeader whether the server knows a leader of its cluster
+ * @param raftPeers the Raft IDs of the voters and learners that the server knows
+ */
+public record ServerIdentity(
+        String datacenter,
+        String nodeId,
+        String name,
+        String address,
+        SortedMap<String, String> facts,
+        List<Predecessor> predecessors,
+        boolean hasLeader,
+        List<String> raftPeers) {
+
+    /** Returns the ID of the server's cluster, or an empty string if it has not joined one yet. */
+    public String clusterId() {
+        return facts.getOrDefault(MembershipView.CLUSTER_ID, "");
+    }
+
+    public String raftId() {
+        return facts.getOrDefault(MembershipView.RAFT_ID, "");
+    }
+
+    /** Returns this server's claim that its cluster replaces the given one, if it makes one. */
+    public Optional<Predecessor> claimOn(String clusterId) {
+        return predecessors.stream()
+                .filter(predecessor -> predecessor.clusterId().equals(clusterId))
+                .findFirst();
+    }
+
+    /**
+     * Returns whether this server, a member of the supposedly replaced cluster, shows that the
+     * recovery ran on a copy of a disk. That is the case if the recovered server is this one, or is
+     * no longer a member of a working cluster.
+     */
+    public boolean disproves(Predecessor claim) {
+        return raftId().equals(claim.raftId()) || hasLeader && !raftPeers.contains(claim.raftId());
+    }
+}

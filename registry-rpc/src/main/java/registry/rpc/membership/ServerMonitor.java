@@ -1,0 +1,206 @@
+package registry.rpc.membership;
+
+import java.net.InetSocketAddress;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.api.json.Json;
+import registry.common.net.IpAddresses;
+import registry.common.util.ByteArrays;
+import registry.rpc.encryption.Admission.Role;
+import registry.rpc.transport.PeerConnection;
+import registry.rpc.transport.PeerDialer;
+import registry.rpc.transport.Protocol;
+import registry.rpc.transport.Transport;
+
+/**
+ * Requests the {@link ServerIdentity} of the servers at a set of addresses. The protocol works
+ * across clusters, so an agent can find out which cluster a server belongs to before it sends any
+ * request to that server. Thread-safe.
+ */
+public final class ServerMonitor implements AutoCloseable {
+    /** The maximum number of addresses that gossip can make an agent connect to. */
+    private static final int MAX_ADDRESSES = 64;
+
+    private static final byte PROTOCOL_ID = 4;
+    private static final byte IDENTIFY = 1;
+    private static final int MAX_FRAME_BYTES = 64 << 10;
+    private static final long REQUEST_TIMEOUT_MILLIS = 5_000;
+    private static final long MAX_RECONNECT_DELAY_MILLIS = 500;
+
+    private static final Logger log = LoggerFactory.getLogger(ServerMonitor.class);
+
+    private final Transport transport;
+    private final String datacenter;
+    private final String nodeId;
+    private final Runnable onChange;
+    private final Map<String, Target> targets = new ConcurrentHashMap<>();
+
+    /**
+     * The latest response of a server whose connection is still open. The transport closes a
+     * connection that leaves a request unanswered for five seconds.
+     *
+     * @param requestedAt when the request was sent, by {@link System#nanoTime}
+     */
+    public record Response(ServerIdentity server, long requestedAt) {}
+
+    /**
+     * Creates a monitor without addresses.
+     *
+     * @param datacenter servers of other datacenters are ignored
+     * @param onChange called when a server reports a different identity; must not block
+     */
+    public ServerMonitor(Transport transport, String datacenter, String nodeId, Runnable onChange) {
+        this.transport = transport;
+        this.datacenter = datacenter;
+        this.nodeId = nodeId;
+        this.onChange = onChange;
+    }
+
+    /** Returns the protocol with which a server responds to the monitors of other agents. */
+    public static Protocol service(String nodeId, Supplier<ServerIdentity> identity) {
+        return protocol(nodeId, request -> request.reply(Json.write(identity.get())));
+    }
+
+    private static Protocol protocol(String nodeId, PeerConnection.Handler handler) {
+        return new Protocol(
+                PROTOCOL_ID,
+                nodeId,
+                handler,
+                MAX_FRAME_BYTES,
+                2 * MAX_FRAME_BYTES,
+                Thread.ofVirtual().name("identity-connection-", 0).factory(),
+                Role.CLIENT,
+                false);
+    }
+
+    /**
+     * Returns the RPC addresses that gossip proposes for servers, with the state of each. Servers
+     * that have left are omitted. If there are too many, servers at join addresses come first, then
+     * live servers.
+     */
+    public static Map<String, MembershipView.State> proposedAddresses(MembershipView members) {
+        Set<String> joinTargets = members.joinTargets();
+        Map<String, MembershipView.State> addresses = new HashMap<>();
+        members.all().stream()
+                .filter(member ->
+                        member.server()
+                                && member.rpcPort() > 0
+                                && member.state() != MembershipView.State.LEFT)
+                .sorted(
+                        Comparator.comparing((MembershipView.Peer member) ->
+                                        !joinTargets.contains(member.id()))
+                                .thenComparing(MembershipView.Peer::state))
+                .limit(MAX_ADDRESSES)
+                .forEach(member ->
+                        addresses.putIfAbsent(
+                                IpAddresses.withPort(member.address(), member.rpcPort()),
+                                member.state()));
+        return addresses;
+    }
+
+    /**
+     * Keeps connections to exactly these addresses, and sends a request on each. Does not block.
+     *
+     * @param addresses RPC addresses as {@code ip:port}
+     */
+    public synchronized void poll(Set<String> addresses) {
+        targets.forEach((address, target) -> {
+            if (!addresses.contains(address) && targets.remove(address, target)) {
+                target.dialer.close();
+            }
+        });
+        for (String address : addresses) {
+            Target target = targets.computeIfAbsent(address, Target::new);
+            PeerConnection connection = target.dialer.connection();
+            if (connection != null) {
+                target.identify(connection);
+            }
+        }
+    }
+
+    /** Returns the latest response of each server that is currently responding. */
+    public List<Response> responses() {
+        return targets.values().stream()
+                .map(target -> target.latest)
+                .filter(latest -> latest != null && latest.connection().isOpen())
+                .map(latest -> Objects.requireNonNull(latest).response())
+                .toList();
+    }
+
+    @Override
+    public void close() {
+        poll(Set.of());
+    }
+
+    private record Received(PeerConnection connection, Response response) {}
+
+    private final class Target implements PeerConnection.Handler {
+        private final AtomicReference<@Nullable PeerConnection> awaited = new AtomicReference<>();
+        private final PeerDialer dialer;
+        private volatile @Nullable Received latest;
+
+        Target(String address) {
+            InetSocketAddress at = IpAddresses.socketAddress(address);
+            dialer =
+                    transport.dial(
+                            "", protocol(nodeId, this), () -> at, MAX_RECONNECT_DELAY_MILLIS);
+        }
+
+        @Override
+        public void request(PeerConnection.Request request) {
+            request.refuse("no requests on this connection");
+        }
+
+        @Override
+        public void opened(PeerConnection connection) {
+            identify(connection);
+        }
+
+        /** Sends a request, unless one is already waiting for its response on this connection. */
+        void identify(PeerConnection connection) {
+            if (awaited.getAndSet(connection) == connection) {
+                return;
+            }
+            long requestedAt = System.nanoTime();
+            connection
+                    .call(IDENTIFY, ByteArrays.NONE, REQUEST_TIMEOUT_MILLIS, 0)
+                    .thenAccept(body ->
+                            receive(
+                                    connection,
+                                    new Response(
+                                            Json.read(body, ServerIdentity.class), requestedAt)))
+                    .whenComplete((_, error) -> {
+                        awaited.compareAndSet(connection, null);
+                        if (error != null) {
+                            log.debug(
+                                    "failed to identify server: address={} error=\"{}\"",
+                                    connection.host(),
+                                    error.toString());
+                        }
+                    });
+        }
+
+        private void receive(PeerConnection connection, Response response) {
+            if (!response.server().datacenter().equals(datacenter)) {
+                return;
+            }
+            Received before = latest;
+            latest = new Received(connection, response);
+            if (before == null
+                    || before.connection() != connection
+                    || !before.response().server().equals(response.server())) {
+                onChange.run();
+            }
+        }
+    }
+}
