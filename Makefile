@@ -125,7 +125,7 @@ release: ## all that users download, in target/release
 	@umask 022 && $(MAKE) -s dist packages
 	@sh dev/release.sh $(RUNTIME_DIR)
 
-packages-test: ## install them on machines of their own, as docs/install.md says; wants root
+packages-test: ## install them on machines of their own, as docs/getting-started/install.md says; wants root
 	@[ -d target/packages ] || $(MAKE) packages
 	@dev/packages-test.sh
 

@@ -2,7 +2,7 @@
 # Real clients, as others have written and packaged them, against a fresh agent of target/registry.
 #   dev/interop.sh [client...]        all by default; prints one line per client, fails when one has failed
 #   INTEROP_OVER=https | unix         through HAProxy to an agent that only listens with TLS and client certificates, or on a UNIX socket
-#   INTEROP_OVER=acl                  to an agent that refuses by default, each with a token that has the rights it needs (docs/access.md)
+#   INTEROP_OVER=acl                  to an agent that refuses by default, each with a token that has the rights it needs (docs/reference/acl.md)
 # Fetches what it needs into it-tests/interop/target with apt-get download, npm and Maven; installs nothing.
 set -u
 cd "$(dirname "$0")/.." || exit 1
@@ -186,7 +186,7 @@ modules() {
     echo "$found"
 }
 
-# The rights that docs/access.md names for a client, here for services, keys and events whose names begin with its own prefix.
+# The rights that docs/reference/acl.md names for a client, here for services, keys and events whose names begin with its own prefix.
 rules() {
     local own=
     case $1 in

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Does what docs/install.md says, each command as it stands there, with the packages in target/packages, and looks at what comes of it.
+# Runs the commands of the installation, cluster, upgrade and migration guides with the packages in target/packages, and checks the results.
 # Its machines are Debian roots without Java, each with a running systemd, in namespaces and on a network of their own; nothing of them
 # is left. Wants root, debootstrap and rpm; the first run fetches Debian's packages.
 #   dev/packages-test.sh          everything
@@ -148,21 +148,25 @@ say() {
     printf '%4d s  %s\n' "$SECONDS" "$*"
 }
 
-# Runs the blocks of the section $1 of docs/install.md, each on the machines that it names, with a key in the place of KEY.
+# Runs the shell blocks of the page $1, or only those of its section $2, on the machines that each block names. KEY becomes a gossip key.
 declare -i blocks=0
+install_page=docs/getting-started/install.md
+cluster_page=docs/getting-started/cluster.md
+upgrade_page=docs/guides/upgrade.md
 key=$(head -c 32 /dev/urandom | base64)
 follow() {
     local line names= text= inside=
     while IFS= read -r line; do
         case $line in
-            '## '*) inside=$([[ $line == "## $1" ]] && echo yes || true) ;;
+            '## '*) inside=$([[ -z ${2-} || $line == "## $2" ]] && echo yes || true) ;;
+            '```sh run' | '```sh example') ;;
             '```sh '*) names=${line#* } text= ;;
             '```')
                 if [[ -n $inside && -n $names ]]; then
                     text=${text//KEY/$key}
                     for name in $names; do
                         # The clients ask their own agents, whose turn comes behind the servers'.
-                        [[ $1/$name != Upgrade/web1 ]] || rm -f "$work/servers"
+                        [[ $1/$name != "$upgrade_page/web1" ]] || rm -f "$work/servers"
                         say "$name: ${text%%$'\n'*}"
                         in_machine "$name" "$text" >"$work/$name/output" 2>&1 || die "$name: $text$(tail -n 20 "$work/$name/output")"
                     done
@@ -172,7 +176,7 @@ follow() {
                 ;;
             *) text+=$line$'\n' ;;
         esac
-    done <docs/install.md
+    done <"$1"
 }
 
 leader='curl -sf localhost:8500/v1/status/leader | grep -q :'
@@ -181,7 +185,7 @@ part_one() {
     boot one 10.0.0.10
     in_machine one '! command -v java'
     in_machine one 'find / -xdev -not -path "/var/log/*" -not -path "/var/cache/*" -not -path "/var/lib/dpkg/*" | sort >/var/cache/before'
-    follow 'One machine'
+    follow "$install_page" 'Install the packages'
     within 60 one "$leader"
     within 60 one 'registry catalog services | grep -qx ssh'
     within 60 one 'systemctl show -p StatusText registry | grep -q "=leader one, 1 server, 1 service"'
@@ -206,7 +210,7 @@ part_one() {
     within 60 one "$leader && consul catalog services | grep -qx ssh"
     in_machine one 'consul leave; sleep 2; test "$(systemctl is-active consul)" = inactive && apt purge registry-as-consul' >"$work/last" 2>&1
 
-    follow Removal
+    follow "$install_page" Uninstall
     in_machine one 'rm -f /etc/consul.d/ssh.json; rmdir /etc/consul.d 2>/dev/null || true
         find / -xdev -not -path "/var/log/*" -not -path "/var/cache/*" -not -path "/var/lib/dpkg/*" | sort | comm -13 /var/cache/before - \
             | grep -vE "^/(tmp|root|run|dev|proc|sys|etc/(passwd|group|shadow|gshadow|subuid|subgid)-?$|var/tmp|var/lib/(apt|systemd))" >/tmp/left || true
@@ -274,7 +278,7 @@ part_cluster() {
     for name in s1 s2 s3 web1 web2; do
         boot "$name" "10.0.0.$((${#name} == 2 ? ${name#s} : 3 + ${name#web}))"
     done
-    follow 'Three servers, two clients and HAProxy'
+    follow "$cluster_page"
     within 60 web1 'test "$(registry members | grep -c alive)" = 5'
     within 60 web1 'test "$(registry operator raft list-peers | grep -cE "leader|follower")" = 3'
     within 60 s1 'test "$(curl -s "localhost:8500/v1/health/service/web?passing" | jq length)" = 2'
@@ -323,7 +327,7 @@ part_upgrade() {
     ask_on "$work/all" "$work/requests" curl -sSf -m 20 http://10.0.0.5/ &
     # Repeated while the asked server is updated itself.
     ask_on "$work/all" "$work/instances" in_machine s1 'curl -sSf --retry 9 --retry-delay 1 --retry-all-errors "localhost:8500/v1/health/service/web?passing" | jq -e "length == 2"' &
-    follow Upgrade
+    follow "$upgrade_page"
     rm "$work/all"
     for name in s1 s2 s3 web1 web2; do
         in_machine "$name" "dpkg-query -W registry-agent | grep -qF '$version+new' && systemctl is-active registry
@@ -416,7 +420,7 @@ part_rpm() {
     say 'rpm: ok'
 }
 
-# Each command of docs/migration.md on a server whose data are a real Consul's. A script that saves its snapshot stands for the program.
+# Each command of docs/guides/migrate-from-consul.md on a server whose data are a real Consul's. A script that saves its snapshot stands for the program.
 part_migration() {
     local data=consul-data/src/test/resources/consul line inside=
     boot migration 10.0.0.13
@@ -441,7 +445,7 @@ part_migration() {
             in_machine migration 'test "$(curl -s "localhost:8500/v1/kv/?keys" | jq length)" = 308'
             in_machine migration '[ "$(systemctl is-enabled consul registry | xargs)" = "disabled enabled" ]' || die "migration: Consul comes back at the next boot"
         fi
-    done 3<docs/migration.md
+    done 3<docs/guides/migrate-from-consul.md
     say 'migration: ok'
 }
 
@@ -451,7 +455,7 @@ for part in "${parts[@]}"; do
     "part_$part"
 done
 if ((${#parts[@]} == 8)); then
-    written=$(grep '^```sh ' docs/install.md | grep -vc ' example$')
-    ((blocks == written)) || die "$blocks of the $written blocks of docs/install.md were run"
+    written=$(grep -h '^```sh ' "$install_page" "$cluster_page" "$upgrade_page" | grep -vcE ' (run|example)$')
+    ((blocks == written)) || die "only $blocks of the $written documented blocks were run"
 fi
 say 'all is well'

@@ -67,7 +67,7 @@ getent passwd registry >/dev/null || useradd --system --gid registry --home-dir 
 if [ $1 = 1 ]; then
     chown root:registry /etc/registry.hcl
     chmod 640 /etc/registry.hcl
-    echo "registry: set up a cluster first if it is to be one (/usr/share/doc/registry-agent/docs/install.md), then: systemctl enable --now registry"
+    echo "registry: set up a cluster first if it is to be one (/usr/share/doc/registry-agent/docs/getting-started/cluster.md), then: systemctl enable --now registry"
 fi
 if [ -d /run/systemd/system ]; then
     systemctl daemon-reload || :

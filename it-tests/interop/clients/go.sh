@@ -1,8 +1,8 @@
-# The example in Go of docs/testing.md, with a cluster of its own.
+# The example in Go of docs/guides/testing.md, with a cluster of its own.
 #   go.sh GO SCRATCH
 set -eu
 mkdir "$2/go"
-sed -n '/^```go$/,/^```$/p' docs/testing.md | sed '/^```/d' >"$2/go/orders_test.go"
+sed -n '/^```go$/,/^```$/p' docs/guides/testing.md | sed '/^```/d' >"$2/go/orders_test.go"
 cd "$2/go"
 printf 'module orders\n\ngo 1.21\n' >go.mod
 export CGO_ENABLED=0 GOTOOLCHAIN=local

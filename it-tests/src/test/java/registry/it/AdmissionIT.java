@@ -26,8 +26,8 @@ import registry.common.tls.TlsFiles;
 import registry.common.util.ByteArrays;
 
 /**
- * Runs each recipe and migration step of {@code docs/tls.md} on a real server. Peers without the
- * gossip key must get exactly the access that the startup log reports, and a client agent with the
+ * Runs each step of the TLS and gossip encryption guides on a real server. Peers without the gossip
+ * key must get exactly the access that the startup log reports, and a client agent with the
  * matching configuration must work.
  */
 @Execution(ExecutionMode.CONCURRENT)

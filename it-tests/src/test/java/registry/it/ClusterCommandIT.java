@@ -222,7 +222,7 @@ final class ClusterCommandIT {
     void theExampleInPythonWorks() throws Exception {
         Matcher example =
                 Pattern.compile("(?ms)^```python\n(.*?)^```$")
-                        .matcher(Files.readString(Path.of("../docs/testing.md")));
+                        .matcher(Files.readString(Path.of("../docs/guides/testing.md")));
         assertThat(example.find()).isTrue();
         Files.writeString(folder.resolve("test_orders.py"), example.group(1));
         Launcher.Result result =

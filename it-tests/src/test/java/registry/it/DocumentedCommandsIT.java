@@ -71,7 +71,7 @@ final class DocumentedCommandsIT {
     }
 
     private static List<Path> pages() throws IOException {
-        try (var files = Files.list(Path.of("../docs"))) {
+        try (var files = Files.walk(Path.of("../docs"))) {
             return files.filter(file -> file.toString().endsWith(".md")).sorted().toList();
         }
     }

@@ -15,7 +15,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
 
-/** An agent that is reached over HTTPS and a UNIX socket only, set up as docs/tls.md says. */
+/**
+ * An agent that is reached over HTTPS and a UNIX socket only, set up as docs/guides/tls.md says.
+ */
 final class HttpsIT {
     @Test
     void commandsAndWatchesReachAnAgentWithoutPlainHttp(@TempDir Path folder) throws Exception {

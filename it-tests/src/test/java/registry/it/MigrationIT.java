@@ -15,9 +15,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs each command of docs/migration.md, in its order, on one server that starts on the data
- * directory of a real Consul. What {@code consul} and {@code systemctl} would do is done here:
- * there is no Consul at hand.
+ * Runs each command of docs/guides/migrate-from-consul.md, in its order, on one server that starts
+ * on the data directory of a real Consul. What {@code consul} and {@code systemctl} would do is
+ * done here: there is no Consul at hand.
  */
 final class MigrationIT {
     private static final Path FILES = Path.of("../consul-data/src/test/resources/consul");
@@ -27,7 +27,7 @@ final class MigrationIT {
     @TempDir private Path dir;
 
     private static List<String> commands() throws Exception {
-        String page = Files.readString(Path.of("../docs/migration.md"));
+        String page = Files.readString(Path.of("../docs/guides/migrate-from-consul.md"));
         List<String> commands = new ArrayList<>();
         BLOCK.matcher(page)
                 .results()

@@ -17,20 +17,31 @@ import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 
 /**
- * An example configuration from docs/haproxy.md.
+ * An example configuration from one of the HAProxy guides.
  *
- * @param title the line number and the heading of the example
+ * @param title the file name, line number and heading of the example
  * @param template the nearest HAProxy template above the example; empty if there is none
  */
 record Recipe(String title, String yaml, String template) {
-    private static final Path DOCUMENT = Path.of("../docs/haproxy.md");
+    private static final Path GUIDES = Path.of("../docs/guides");
+    private static final String HAPROXY_GUIDES = "{haproxy-*,*-deployments,postgresql-failover}.md";
     private static final Pattern BLOCK =
             Pattern.compile("(?ms)^```(\\w+)[^\\n]*\\n(.*?)^```|^#+ ([^\\n]+)");
     private static final Pattern BIND_PORT = Pattern.compile("([\\d.]*|\\[::1]):(\\d+)\\b");
 
-    /** Returns every YAML block of the document. */
+    /** Returns every YAML block of the HAProxy guides. */
     static List<Recipe> all() throws IOException {
-        String document = Files.readString(DOCUMENT);
+        List<Recipe> recipes = new ArrayList<>();
+        try (var guides = Files.newDirectoryStream(GUIDES, HAPROXY_GUIDES)) {
+            for (Path guide : guides) {
+                recipes.addAll(read(guide));
+            }
+        }
+        return recipes;
+    }
+
+    private static List<Recipe> read(Path guide) throws IOException {
+        String document = Files.readString(guide);
         List<Recipe> recipes = new ArrayList<>();
         String heading = "";
         String template = "";
@@ -41,7 +52,8 @@ record Recipe(String title, String yaml, String template) {
                 template = block.group(2);
             } else if (block.group(1).equals("yaml")) {
                 long line = document.substring(0, block.start()).lines().count() + 1;
-                recipes.add(new Recipe("line " + line + ": " + heading, block.group(2), template));
+                String title = guide.getFileName() + ":" + line + ": " + heading;
+                recipes.add(new Recipe(title, block.group(2), template));
             }
         }
         return recipes;

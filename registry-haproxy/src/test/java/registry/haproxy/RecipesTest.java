@@ -42,9 +42,9 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.MasterCli;
 
 /**
- * Runs every example of docs/haproxy.md in a real HAProxy with concurrent clients, slow instances
- * and a reload. No request may fail or reach another service. {@code -Dhaproxy=PATH} selects
- * another HAProxy version.
+ * Runs every example of the HAProxy guides in a real HAProxy with concurrent clients, slow
+ * instances and a reload. No request may fail or reach another service. {@code -Dhaproxy=PATH}
+ * selects another HAProxy version.
  */
 final class RecipesTest {
     /** Applies to every path except the health endpoints. */

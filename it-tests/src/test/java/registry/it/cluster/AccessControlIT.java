@@ -23,7 +23,7 @@ import registry.it.Cluster;
 import registry.it.Node;
 import registry.it.NodeLogs;
 
-/** Access control is switched on in a cluster at work, as docs/access.md says. */
+/** Access control is switched on in a cluster at work, as docs/guides/enable-acls.md says. */
 @ExtendWith(NodeLogs.class)
 final class AccessControlIT {
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";

@@ -17,7 +17,7 @@ import registry.it.Cluster;
 import registry.it.Node;
 import registry.it.NodeLogs;
 
-/** The ways to restart a client agent that docs/upgrade.md describes. */
+/** The ways to restart a client agent that docs/guides/restart-agent.md describes. */
 @ExtendWith(NodeLogs.class)
 final class ClientRestartIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

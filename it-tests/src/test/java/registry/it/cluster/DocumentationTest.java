@@ -25,10 +25,19 @@ final class DocumentationTest {
     private static final Pattern LINK =
             Pattern.compile("\\]\\((?!\\w+:|[./]+releases/latest)([^)#\\s]*)(?:#([^)\\s]*))?\\)");
 
+    /** The pages whose commands QuickStartIT, MigrationIT and dev/packages-test.sh run. */
+    private static final List<String> PAGES_WITH_OWN_TEST =
+            List.of(
+                    "getting-started/quick-start.md",
+                    "getting-started/install.md",
+                    "getting-started/cluster.md",
+                    "guides/upgrade.md",
+                    "guides/migrate-from-consul.md");
+
     @ParameterizedTest
     @CsvSource({
         "internals/testing.md, src/test/java/registry/it/cluster/ExampleIT.java",
-        "testing.md, ../test-kit/src/test/java/orders/OrdersTest.java"
+        "guides/testing.md, ../test-kit/src/test/java/orders/OrdersTest.java"
     })
     void theExampleOfThePageIsTheOneThatRuns(String page, Path source) throws Exception {
         String example = Files.readString(source);
@@ -64,7 +73,7 @@ final class DocumentationTest {
     void eachBlockOfCommandsIsRunOrAnExample() throws Exception {
         List<String> unmarked = new ArrayList<>();
         for (Path page : pages()) {
-            if (!page.endsWith("migration.md") && !page.endsWith("install.md")) {
+            if (PAGES_WITH_OWN_TEST.stream().noneMatch(page::endsWith)) {
                 Files.readString(page)
                         .lines()
                         .filter(line ->

@@ -328,7 +328,8 @@ final class Nemesis {
     }
 
     /**
-     * Follows the procedure in {@code docs/recovery.md}, except that the lost servers come back.
+     * Follows the procedure in {@code docs/guides/outage-recovery.md}, except that the lost servers
+     * come back.
      */
     private ActiveFault recoverAndReturnOldServers(List<Node> lost) {
         Node survivor = others(lost).getFirst();

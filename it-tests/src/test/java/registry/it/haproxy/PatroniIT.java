@@ -34,8 +34,9 @@ import registry.it.AgentProcess;
 import registry.it.Ports;
 
 /**
- * A PostgreSQL pair under Patroni fails over behind the recipe of docs/haproxy.md while pooled
- * clients write. HAProxy's own log shows when each connection was open and when each member was up.
+ * A PostgreSQL pair under Patroni fails over behind the recipe of
+ * docs/guides/postgresql-failover.md while pooled clients write. HAProxy's own log shows when each
+ * connection was open and when each member was up.
  */
 @Tag("soak")
 final class PatroniIT {
@@ -106,9 +107,8 @@ final class PatroniIT {
     }
 
     private String recipe() throws IOException {
-        String document = Files.readString(Path.of("../docs/haproxy.md"));
-        int section = document.indexOf("### PostgreSQL with Patroni");
-        int start = document.indexOf("\nservices:", section) + 1;
+        String document = Files.readString(Path.of("../docs/guides/postgresql-failover.md"));
+        int start = document.indexOf("\nservices:") + 1;
         return document.substring(start, document.indexOf("```", start))
                 .replace("port 8008", "port " + restPort);
     }

@@ -24,8 +24,8 @@ import registry.haproxy.runtime.Slot;
 
 /**
  * Makes the report of a running companion after each look at HAProxy: the same JSON for its data
- * folder, the registry, the metrics and the commands. docs/haproxy.md describes it. Owned by the
- * engine's thread.
+ * folder, the registry, the metrics and the commands. docs/reference/haproxy.md describes it. Owned
+ * by the engine's thread.
  */
 public final class StatusBoard {
     private static final String FILE = "status.json";

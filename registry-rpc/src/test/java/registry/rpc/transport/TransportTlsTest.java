@@ -229,7 +229,7 @@ class TransportTlsTest {
         works(dial(tls("client", true, true, ""), at));
     }
 
-    /** Step by step, as docs/tls.md has it; a connection of the first day lasts. */
+    /** Step by step, as docs/guides/tls.md has it; a connection of the first day lasts. */
     @Test
     void aNewAuthorityTakesThePlaceOfTheOldOne(@TempDir Path dir) throws Exception {
         var both = dir.resolve("both.pem");
