@@ -1,5 +1,6 @@
 package registry.rpc;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.TreeSet;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -7,7 +8,11 @@ import org.jspecify.annotations.Nullable;
 /** Numbers the writes of this process, and tracks which of them are still running. */
 final class RequestIdGenerator {
     private final String client = UUID.randomUUID().toString();
+
+    @GuardedBy("this")
     private final TreeSet<Long> waitedFor = new TreeSet<>();
+
+    @GuardedBy("this")
     private long last;
 
     /**

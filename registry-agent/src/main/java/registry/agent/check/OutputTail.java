@@ -1,5 +1,6 @@
 package registry.agent.check;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -9,7 +10,11 @@ import java.util.Arrays;
 /** Keeps the last bytes of a stream, however long it is. Safe for a writer and a reader. */
 public final class OutputTail {
     private final int limit;
+
+    @GuardedBy("this")
     private final ByteArrayOutputStream kept = new ByteArrayOutputStream();
+
+    @GuardedBy("this")
     private long total;
 
     public OutputTail(int limit) {
@@ -41,6 +46,7 @@ public final class OutputTail {
         }
     }
 
+    @GuardedBy("this")
     private byte[] last() {
         byte[] all = kept.toByteArray();
         return Arrays.copyOfRange(all, Math.max(0, all.length - limit), all.length);

@@ -1,5 +1,6 @@
 package registry.agent.check;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 
 /**
@@ -14,9 +15,17 @@ public final class TtlCheck implements CheckScheduler.Job {
     private final Duration ttl;
     private final Timers timers;
     private final Runnable expired;
+
+    @GuardedBy("this")
     private long deadline;
+
+    @GuardedBy("this")
     private Timers.Timer timer;
+
+    @GuardedBy("this")
     private boolean armed;
+
+    @GuardedBy("this")
     private boolean stopped;
 
     /** {@code expired} is called on the timer thread after each silence, and must not block. */
@@ -47,6 +56,7 @@ public final class TtlCheck implements CheckScheduler.Job {
         return timers.nanos() - deadline >= 0;
     }
 
+    @GuardedBy("this")
     private void arm(Duration delay) {
         armed = true;
         timer = timers.after(delay, this::due);

@@ -1,6 +1,7 @@
 package registry.agent.dns;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -71,8 +72,12 @@ final class DnsCatalogCache {
     private final Map<String, DnsCatalogCache> datacenters = new ConcurrentHashMap<>();
     private final BoundedCache<Key, Cached> cache = new BoundedCache<>(MAX_CACHED_BYTES);
 
-    // Guarded by this: names of services by address, and when they began to be read.
+    /** Service names by instance address. */
+    @GuardedBy("this")
     private Map<String, String> addresses = Map.of();
+
+    /** The {@link System#nanoTime} at which the read of {@link #addresses} started. */
+    @GuardedBy("this")
     private long addressesRead = System.nanoTime();
 
     /**

@@ -3,6 +3,7 @@ package registry.agent.gossip;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.stream.Collectors.toSet;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -82,7 +83,10 @@ public final class GossipMembership implements Membership {
     private final UserEvents events = new UserEvents();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final CompletableFuture<String> fatal = new CompletableFuture<>();
+
+    @GuardedBy("itself")
     private final Deque<AutoCloseable> closing = new ArrayDeque<>();
+
     private final RetryJoin seeds;
     private final GossipSockets sockets;
     private final JoinDialer dialer;

@@ -1,5 +1,6 @@
 package registry.agent.gossip;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -43,16 +44,22 @@ final class MemberTable {
 
     private final long failedMillis;
     private final long leftMillis;
+
+    @GuardedBy("this")
     private final SortedMap<String, MemberRecord> members = new TreeMap<>();
 
     /** The key of a member by the ID of its process, and by that of its node. */
+    @GuardedBy("this")
     private final Map<Object, String> keys = new HashMap<>();
 
+    @GuardedBy("this")
     private final TreeSet<MemberRecord> departed = new TreeSet<>(EVICTION_ORDER);
 
     /** The size of each record, by the member's key, and the sum of the sizes. */
+    @GuardedBy("this")
     private final Map<String, Integer> sizes = new HashMap<>();
 
+    @GuardedBy("this")
     private int totalBytes;
 
     /**
@@ -64,6 +71,7 @@ final class MemberTable {
         this.leftMillis = leftMillis;
     }
 
+    @GuardedBy("this")
     private void store(MemberRecord record, int bytes) {
         String key = key(record.name());
         MemberRecord before = members.get(key);
@@ -80,6 +88,7 @@ final class MemberTable {
         }
     }
 
+    @GuardedBy("this")
     private void drop(MemberRecord record) {
         String key = key(record.name());
         members.remove(key);
@@ -118,6 +127,7 @@ final class MemberTable {
      * member only evicts those that come earlier in the eviction order, so that all tables
      * converge.
      */
+    @GuardedBy("this")
     private boolean makeRoom(MemberRecord news, int bytes) {
         String key = key(news.name());
         while (bytes > sizes.getOrDefault(key, 0)
@@ -135,6 +145,7 @@ final class MemberTable {
      * Returns the live member that a record would replace or redefine. A member's own updates and
      * its restart at the same address displace no member.
      */
+    @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     synchronized Optional<MemberRecord> displacedBy(MemberRecord update) {
         return Stream.of(key(update.name()), keys.get(update.id()))
                 .filter(Objects::nonNull)

@@ -1,5 +1,7 @@
 package registry.agent.gossip;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+
 /**
  * Decides whether this node may have its name and node ID. Only a process at another address that
  * answers this node itself can dispute them, because other members may not know yet that it is
@@ -16,11 +18,22 @@ final class NameConflictResolver {
      */
     private static final long DISPUTE = 8_000;
 
+    @GuardedBy("this")
     private final Dispute doubts = new Dispute();
+
+    @GuardedBy("this")
     private final Dispute claims = new Dispute();
+
+    @GuardedBy("this")
     private boolean welcomed;
+
+    @GuardedBy("this")
     private long metOthersAt;
+
+    @GuardedBy("this")
     private boolean metOthers;
+
+    @GuardedBy("this")
     private boolean accepted;
 
     /** Lasts as long as it is repeated within {@link #QUIET}. */

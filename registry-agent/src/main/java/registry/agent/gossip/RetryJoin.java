@@ -1,5 +1,6 @@
 package registry.agent.gossip;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -36,7 +37,10 @@ final class RetryJoin {
 
     private final Resolver resolver;
     private final int port;
+
+    @GuardedBy("this")
     private final Set<String> names;
+
     private final @Nullable Path file;
     private final Predicate<InetSocketAddress> isSelf;
     private final long incarnation;

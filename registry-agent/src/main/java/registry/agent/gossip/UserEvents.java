@@ -1,5 +1,6 @@
 package registry.agent.gossip;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -15,9 +16,13 @@ public final class UserEvents {
     /** As many as Consul keeps. */
     static final int KEPT = 256;
 
+    @GuardedBy("this")
     private final Deque<UserEvent> events = new ArrayDeque<>();
+
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private volatile Predicate<UserEvent> meant = event -> true;
+
+    @GuardedBy("this")
     private long time = 1;
 
     /** Events that are not {@code wanted} pass by; without this call all are kept. */

@@ -1,5 +1,6 @@
 package registry.agent.http;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.eclipse.jetty.http.HttpVersion;
@@ -30,11 +31,15 @@ final class DisconnectWatch implements Callback {
     private final Connection connection;
     private final Runnable onGone;
 
-    /** Bytes that the connection's buffer can still take; guarded by this. */
+    /** Bytes that the connection's buffer can still take. */
+    @GuardedBy("this")
     private int room;
 
-    private boolean armed; // guarded by this
-    private boolean done; // guarded by this
+    @GuardedBy("this")
+    private boolean armed;
+
+    @GuardedBy("this")
+    private boolean done;
 
     private DisconnectWatch(Request request, Runnable onGone) {
         connection = request.getConnectionMetaData().getConnection();
@@ -65,7 +70,7 @@ final class DisconnectWatch implements Callback {
         return request.getConnectionMetaData().getHttpVersion() == HttpVersion.HTTP_2;
     }
 
-    private void keepPipelined() {
+    private synchronized void keepPipelined() {
         if (connection instanceof Connection.UpgradeFrom from) {
             ByteBuffer pipelined = from.onUpgradeFrom();
             if (pipelined != null) {

@@ -1,5 +1,6 @@
 package registry.agent.http;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.javalin.Javalin;
 import io.javalin.compression.CompressionStrategy;
 import io.javalin.config.JavalinConfig;
@@ -61,7 +62,9 @@ final class JavalinRoutes extends ContainerLifeCycle {
 
     private final Server server;
     private final RouteTable routes;
-    private @Nullable ServletContextHandler context; // guarded by this
+
+    @GuardedBy("this")
+    private @Nullable ServletContextHandler context;
 
     JavalinRoutes(Server server, RouteTable routes) {
         this.server = server;

@@ -1,11 +1,16 @@
 package registry.agent.http;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import org.jspecify.annotations.Nullable;
 
 /** What a thread does for a client, and ends when the client has gone. */
 final class RequestCancellation {
-    private boolean isOver; // guarded by this
-    private @Nullable Thread thread; // guarded by this
+
+    @GuardedBy("this")
+    private boolean isOver;
+
+    @GuardedBy("this")
+    private @Nullable Thread thread;
 
     /** From now on this thread is interrupted when the client has gone. */
     synchronized void begin() {

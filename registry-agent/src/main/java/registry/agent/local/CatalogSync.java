@@ -1,5 +1,6 @@
 package registry.agent.local;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -97,8 +98,10 @@ final class CatalogSync implements AutoCloseable {
     private volatile long nextComparison;
     private volatile boolean closed;
 
-    // Guarded by this.
+    @GuardedBy("this")
     private final Set<String> changed = new LinkedHashSet<>();
+
+    @GuardedBy("this")
     private boolean compareNow = true;
 
     // Used by the loop only.
@@ -219,6 +222,7 @@ final class CatalogSync implements AutoCloseable {
         return groups;
     }
 
+    @GuardedBy("this")
     private long millisToComparison() {
         return compareNow ? 0 : (nextComparison - System.nanoTime()) / 1_000_000;
     }

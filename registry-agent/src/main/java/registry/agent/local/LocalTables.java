@@ -1,5 +1,6 @@
 package registry.agent.local;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -42,14 +43,24 @@ final class LocalTables {
     private static final String ANONYMOUS_SECRET = "anonymous";
 
     private final Function<LocalState.Source, String> serviceToken;
+
+    @GuardedBy("this")
     private final SortedMap<String, LocalService> services =
             new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+
+    @GuardedBy("this")
     private final SortedMap<String, LocalCheck> checks =
             new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+
+    @GuardedBy("this")
     private final Set<String> nodeChecks = new HashSet<>();
+
+    @GuardedBy("this")
     private final Set<LocalCheck> aliases = new LinkedHashSet<>();
 
     private final Set<Runnable> watchers = ConcurrentHashMap.newKeySet();
+
+    @GuardedBy("this")
     private Node node;
 
     LocalTables(Node node, Function<LocalState.Source, String> serviceToken) {
@@ -136,6 +147,7 @@ final class LocalTables {
         return all;
     }
 
+    @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     synchronized List<HealthCheck> checksOf(String serviceId) {
         List<HealthCheck> found = new ArrayList<>();
         nodeChecks.stream().sorted().forEach(id -> found.add(entry(id).view));
@@ -208,6 +220,7 @@ final class LocalTables {
      * by their ID alone, and a check without a service uses its name as ID. The later one becomes
      * {@code ID@SERVICE}.
      */
+    @GuardedBy("this")
     private CheckDefinition distinct(CheckDefinition definition) {
         String distinct = CheckIds.distinct(definition);
         LocalCheck other = checks.get(definition.id());
@@ -224,6 +237,7 @@ final class LocalTables {
      * @param keep leaves unchanged checks alone, and removes listed ones that the definition no
      *     longer has
      */
+    @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     synchronized ChangeSet putService(
             ServiceDefinition definition,
             List<CheckDefinition> definitions,
@@ -273,6 +287,7 @@ final class LocalTables {
         return swap;
     }
 
+    @GuardedBy("this")
     private void putCheck(
             @Nullable LocalService service,
             CheckDefinition definition,
@@ -330,6 +345,7 @@ final class LocalTables {
     }
 
     /** Takes a check out of all tables. */
+    @GuardedBy("this")
     private LocalCheck remove(LocalCheck entry) {
         checks.remove(entry.id());
         nodeChecks.remove(entry.id());
@@ -342,6 +358,7 @@ final class LocalTables {
         return entry;
     }
 
+    @GuardedBy("this")
     private LocalCheck entry(String checkId) {
         LocalCheck entry = checks.get(checkId);
         if (entry == null) {
@@ -379,6 +396,7 @@ final class LocalTables {
     }
 
     /** What the catalogue has to have of a group. */
+    @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     synchronized SyncEntry wanted(String group) {
         LocalService service = services.get(group);
         Set<String> ids =

@@ -1,5 +1,6 @@
 package registry.agent.local;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -33,8 +34,10 @@ final class WriteBehindBuffer {
 
     private final ToLongFunction<Map<String, byte @Nullable []>> writer;
 
-    // Guarded by this.
+    @GuardedBy("this")
     private @Nullable Batch writing;
+
+    @GuardedBy("this")
     private @Nullable Batch next;
 
     /**

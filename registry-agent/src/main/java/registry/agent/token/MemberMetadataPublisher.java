@@ -1,5 +1,6 @@
 package registry.agent.token;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -12,7 +13,11 @@ import registry.server.acl.StateTokenResolver;
 /** The gossip members, to whom this agent also announces facts of its own. */
 public final class MemberMetadataPublisher implements MembershipView {
     private final MembershipView members;
+
+    @GuardedBy("this")
     private final SortedMap<String, String> own = new TreeMap<>();
+
+    @GuardedBy("this")
     private SortedMap<String, String> others = new TreeMap<>();
 
     /** Announces the digest of the secret, which is that of the token of this node. */
@@ -60,12 +65,11 @@ public final class MemberMetadataPublisher implements MembershipView {
     /** Announces up to four facts, which replace all those with the same prefix. */
     public synchronized void announce(String prefix, Map<String, String> facts) {
         own.keySet().removeIf(fact -> fact.startsWith(prefix));
-        facts.entrySet().stream()
-                .limit(4)
-                .forEach(each ->
-                        own.put(
-                                prefix + "%.200s".formatted(each.getKey()),
-                                "%.200s".formatted(each.getValue())));
+        for (var fact : facts.entrySet().stream().limit(4).toList()) {
+            own.put(
+                    prefix + "%.200s".formatted(fact.getKey()),
+                    "%.200s".formatted(fact.getValue()));
+        }
         publish(others);
     }
 }

@@ -1,6 +1,7 @@
 package registry.agent.watch;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.net.URI;
 import java.time.Duration;
@@ -29,6 +30,8 @@ public final class WatchRunner implements AutoCloseable {
     private final URI agent;
     private final ClientTls tls;
     private final WatchStore store;
+
+    @GuardedBy("this")
     private List<Running> running = List.of();
 
     private record Running(WatchDefinition definition, Thread thread) {}

@@ -1,5 +1,6 @@
 package registry.common.limit;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.net.InetAddress;
 import java.util.Collections;
 import java.util.Comparator;
@@ -19,8 +20,10 @@ public final class ConnectionLimiter<T> {
     private final int each;
     private final Consumer<T> end;
 
-    // Guarded by this.
+    @GuardedBy("this")
     private final Map<InetAddress, SequencedSet<T>> taken = new HashMap<>();
+
+    @GuardedBy("this")
     private int count;
 
     /**

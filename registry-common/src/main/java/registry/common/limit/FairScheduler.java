@@ -1,5 +1,6 @@
 package registry.common.limit;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -48,10 +49,12 @@ public final class FairScheduler {
     private final long maxPauseNanos;
 
     /** The clients that had a runnable thread or a new task since the last check. */
-    private final Map<Object, Client> clients = new HashMap<>(); // guarded by this
+    @GuardedBy("this")
+    private final Map<Object, Client> clients = new HashMap<>();
 
     /** A platform thread, because a virtual thread could be starved. Started on first use. */
-    private @Nullable Thread checker; // guarded by this
+    @GuardedBy("this")
+    private @Nullable Thread checker;
 
     /**
      * @param carriers the parallelism of the virtual thread scheduler

@@ -1,5 +1,6 @@
 package registry.common.limit;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -11,6 +12,7 @@ public final class LogRateLimiter {
     private final long intervalNanos;
 
     /** When each line was last logged, by its hash: a client may control the line's length. */
+    @GuardedBy("this")
     private final Map<Integer, Long> last = new HashMap<>();
 
     public LogRateLimiter(Duration interval) {

@@ -1,5 +1,6 @@
 package registry.common.os;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.lang.management.ManagementFactory;
 import java.lang.management.MemoryPoolMXBean;
 import java.util.Comparator;
@@ -35,6 +36,8 @@ public final class HeapMonitor {
     private final Supplier<Old> old;
     private final Runnable collection;
     private final LongSupplier nanoTime;
+
+    @GuardedBy("this")
     private long lookAgain;
 
     /**

@@ -6,6 +6,7 @@ import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
 import static java.lang.foreign.ValueLayout.JAVA_SHORT;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandle;
@@ -31,9 +32,17 @@ public final class SystemdNotifier {
     private final byte[] address;
     private final long watchdogNanos;
     private final Consumer<String> warnings;
+
+    @GuardedBy("this")
     private boolean ready;
+
+    @GuardedBy("this")
     private boolean broken;
+
+    @GuardedBy("this")
     private String status = "";
+
+    @GuardedBy("this")
     private long lastAlive = System.nanoTime();
 
     /**

@@ -1,5 +1,6 @@
 package registry.common.util;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -16,7 +17,11 @@ public final class BoundedCache<K, V> {
     private record Entry<V>(V value, long bytes) {}
 
     private final long maxBytes;
+
+    @GuardedBy("this")
     private final Map<K, Entry<V>> entries = new LinkedHashMap<>(16, 0.75f, true);
+
+    @GuardedBy("this")
     private long bytes;
 
     public BoundedCache(long maxBytes) {

@@ -1,5 +1,6 @@
 package registry.haproxy.catalog;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -21,8 +22,13 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 public final class CatalogWatches implements AutoCloseable {
     private final DesiredState desired;
     private final Consumer<String> changed;
+
+    @GuardedBy("this")
     private final Map<ServiceConfig, Running> watches = new HashMap<>();
+
+    @GuardedBy("this")
     private List<?> agentSettings = List.of();
+
     private volatile List<RegistryClient> clients = List.of();
 
     private record Running(ServiceWatch watch, Thread thread) {

@@ -2,6 +2,7 @@ package registry.haproxy.catalog;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.URI;
@@ -35,6 +36,8 @@ public final class DesiredState {
 
     private final Path file;
     private final Clock clock;
+
+    @GuardedBy("this")
     private final Map<String, CachedService> services = new LinkedHashMap<>();
 
     /**
@@ -63,6 +66,7 @@ public final class DesiredState {
         restore();
     }
 
+    @GuardedBy("this")
     private void restore() {
         if (!Files.exists(file)) {
             return;
@@ -203,6 +207,7 @@ public final class DesiredState {
     }
 
     /** What is known of the service, kept from now on in the place of another with its key. */
+    @GuardedBy("this")
     private CachedService asked(ServiceConfig service) {
         CachedService known = known(service);
         services.put(service.key(), known);
@@ -213,6 +218,7 @@ public final class DesiredState {
      * The stored answer to another read with the same key is not used. It stays, for {@code
      * service} may be of an input that was replaced meanwhile.
      */
+    @GuardedBy("this")
     private CachedService known(ServiceConfig service) {
         CachedService known = services.get(service.key());
         if (known != null && known.service == service) {

@@ -1,5 +1,6 @@
 package registry.haproxy.catalog;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
@@ -46,8 +47,13 @@ final class HostResolver implements AutoCloseable {
     private final ServiceConfig service;
     private final Runnable onChange;
     private final Map<String, InetAddress> addresses;
+
+    @GuardedBy("this")
     private final Map<String, Thread> refreshers = new HashMap<>();
+
     private final Semaphore lookups = new Semaphore(MAX_CONCURRENT_LOOKUPS, true);
+
+    @GuardedBy("this")
     private boolean closed;
 
     /**
@@ -73,6 +79,7 @@ final class HostResolver implements AutoCloseable {
         startRefreshers(names).await(FIRST_LOOKUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     }
 
+    @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     private synchronized CountDownLatch startRefreshers(Set<String> names) {
         refreshers.forEach((name, refresher) -> {
             if (!names.contains(name)) {

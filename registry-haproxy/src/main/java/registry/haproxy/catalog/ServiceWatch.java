@@ -1,6 +1,7 @@
 package registry.haproxy.catalog;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.SocketTimeoutException;
@@ -50,7 +51,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
 
     private final HostResolver resolver;
 
-    /** The last usable response of a service with host names. Guarded by this object. */
+    /** The last usable response of a service with host names. */
+    @GuardedBy("this")
     private @Nullable Response lastResponse;
 
     /** A response with instances, which is not parsed again when a query times out unchanged. */

@@ -1,5 +1,6 @@
 package registry.haproxy.reconcile;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -23,8 +24,13 @@ final class BackgroundTask {
 
     private final String name;
     private final Action action;
+
+    @GuardedBy("this")
     private @Nullable Thread thread;
+
+    @GuardedBy("this")
     private boolean requested;
+
     private volatile @Nullable String failure;
 
     BackgroundTask(String name, Action action) {

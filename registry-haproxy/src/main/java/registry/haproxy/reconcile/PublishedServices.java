@@ -3,6 +3,7 @@ package registry.haproxy.reconcile;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -58,13 +59,18 @@ public final class PublishedServices implements Runnable {
     private final Consumer<ControllerConfig> changed;
 
     /** Tags by name. Of two services that want one host the first gets it. */
+    @GuardedBy("this")
     private final Map<String, Set<String>> listed = new LinkedHashMap<>();
 
     /** What HAProxy has against services, by their names. */
+    @GuardedBy("this")
     private final Map<String, String> refused = new HashMap<>();
 
     private volatile ControllerConfig input;
+
+    @GuardedBy("this")
     private ControllerConfig served;
+
     private int agent;
     private long index;
     private boolean failing;
@@ -108,7 +114,7 @@ public final class PublishedServices implements Runnable {
         var published = new PublishedServices(input, DesiredState.of(input), () -> agents, _ -> {});
         for (int tries = 0; tries < agents.size(); tries++) {
             if (published.poll()) {
-                return published.served;
+                return published.served();
             }
         }
         throw new IOException("no agent lists the services");
@@ -170,7 +176,7 @@ public final class PublishedServices implements Runnable {
         Map<String, Long> since = new HashMap<>();
         for (Map.Entry<String, JsonNode> service : services.properties()) {
             String name = service.getKey();
-            if (isPublished(tags(service.getValue())) && !listed.containsKey(name)) {
+            if (isPublished(tags(service.getValue())) && !isListed(name)) {
                 String path = UrlQuery.path("/v1/catalog/service/", name);
                 Json.tree(client.get(path, PATIENCE).body())
                         .forEach(instance ->
@@ -185,6 +191,14 @@ public final class PublishedServices implements Runnable {
         return sorted;
     }
 
+    private synchronized ControllerConfig served() {
+        return served;
+    }
+
+    private synchronized boolean isListed(String name) {
+        return listed.containsKey(name);
+    }
+
     private boolean isPublished(Set<String> tags) {
         return input.publish().stream().anyMatch(rule -> tags.contains(text(rule, "tag")));
     }
@@ -196,6 +210,7 @@ public final class PublishedServices implements Runnable {
     /**
      * @param services as in an answer of {@code /v1/catalog/services}
      */
+    @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     synchronized void take(JsonNode services) {
         Map<String, Set<String>> now = new LinkedHashMap<>();
         for (Map.Entry<String, JsonNode> service : services.properties()) {
@@ -218,6 +233,7 @@ public final class PublishedServices implements Runnable {
     }
 
     /** One that HAProxy refuses must not keep the others out. */
+    @GuardedBy("this")
     private ControllerConfig accepted() {
         ControllerConfig next = complete(input, listed, refused);
         while (!next.services().equals(input.services()) && noteRefusals(next)) {
@@ -227,6 +243,7 @@ public final class PublishedServices implements Runnable {
     }
 
     /** Whether it has some, maybe only since the registry has lost many services. */
+    @GuardedBy("this")
     private boolean hasInstances(String name) {
         return served.services().stream()
                 .filter(service -> service.key().endsWith(":" + name))
@@ -234,6 +251,7 @@ public final class PublishedServices implements Runnable {
     }
 
     /** Has HAProxy judge services; returns whether it refuses some more. */
+    @GuardedBy("this")
     private boolean noteRefusals(ControllerConfig next) {
         int before = refused.size();
         String why;
@@ -251,6 +269,8 @@ public final class PublishedServices implements Runnable {
         return refused.size() > before;
     }
 
+    @GuardedBy("this")
+    @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     private void serve(ControllerConfig next) {
         next.unpublishedServices().stream()
                 .filter(one -> !served.unpublishedServices().contains(one))

@@ -1,5 +1,6 @@
 package registry.haproxy.reconcile;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -45,13 +46,18 @@ public final class Reloader {
 
     private volatile @Nullable Pending pending;
     private volatile @Nullable Rejected rejected;
+
+    @GuardedBy("this")
     private long lastReload;
+
     private final AtomicLong reloads = new AtomicLong();
 
     /** The worker of the previous step; 0 before the first one. */
+    @GuardedBy("this")
     private long worker;
 
     /** The version that has passed {@code haproxy -c} and is waiting for its reload; 0 for none. */
+    @GuardedBy("this")
     private long validated;
 
     /** A reload that was requested and has not happened yet. */
@@ -132,6 +138,7 @@ public final class Reloader {
      * Returns whether a requested reload explains why no worker responds. In HAProxy 3.1 and later,
      * none does while the new worker retries a port that is in use.
      */
+    @GuardedBy("this")
     private boolean isWaitingForLoad() {
         Pending reload = pending;
         if (reload == null || master == null) {
@@ -185,6 +192,7 @@ public final class Reloader {
         file.write(config.text());
     }
 
+    @GuardedBy("this")
     private void begin(RenderedConfig config, long loaded) throws IOException {
         MasterCli.Processes processes = master == null ? null : master.look();
         if (processes != null && processes.isReplacing(worker)) {
@@ -210,6 +218,7 @@ public final class Reloader {
     }
 
     /** Requests a reload, also once more. */
+    @GuardedBy("this")
     private void send(MasterCli to, Pending reload) {
         lastReload = nanoTime.getAsLong();
         Duration patience = PATIENCE;
@@ -228,6 +237,7 @@ public final class Reloader {
                         reload.tries() + 1);
     }
 
+    @GuardedBy("this")
     private void verify(MasterCli asked, Pending waiting, long loaded) throws IOException {
         MasterCli.Processes seen = null;
         try {

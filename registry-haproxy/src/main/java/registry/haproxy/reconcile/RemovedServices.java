@@ -1,6 +1,7 @@
 package registry.haproxy.reconcile;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -66,9 +67,13 @@ public final class RemovedServices implements Runnable {
     private final Consumer<ControllerConfig> changed;
 
     /** When each removed service was first seen as removed in haproxy.cfg, in nanoseconds. */
+    @GuardedBy("this")
     private final Map<String, Long> drainingSince = new HashMap<>();
 
+    @GuardedBy("this")
     private ControllerConfig configured;
+
+    @GuardedBy("this")
     private List<ServiceConfig> served = List.of();
 
     /**
@@ -94,6 +99,7 @@ public final class RemovedServices implements Runnable {
     }
 
     /** Switches to a new configuration. Runs {@code haproxy -c} if services are draining. */
+    @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     public synchronized void replace(ControllerConfig next) {
         configured = next;
         Set<String> keys = keys(next.services());
@@ -112,6 +118,7 @@ public final class RemovedServices implements Runnable {
         }
     }
 
+    @GuardedBy("this")
     private List<ServiceConfig> drainingBackends(List<ServiceConfig> removed) throws IOException {
         Map<String, String> sections = ConfigTemplate.settings(configFile.text());
         // The user may have kept the section and given it static servers.
@@ -140,6 +147,7 @@ public final class RemovedServices implements Runnable {
     }
 
     /** Returns the key of the HTTP service that now receives all requests of a removed one. */
+    @GuardedBy("this")
     private Optional<String> successor(ServiceConfig removed) {
         Set<String> entries = entries(removed);
         Predicate<ServiceConfig> isSuccessor =
@@ -223,11 +231,13 @@ public final class RemovedServices implements Runnable {
         }
     }
 
+    @GuardedBy("this")
     private boolean mayHaveIdleClients(Duration sinceDrained) throws IOException {
         return sinceDrained.compareTo(configured.haproxy().timeout().client()) < 0
                 && (master == null || !master.look().old().isEmpty());
     }
 
+    @GuardedBy("this")
     private void serve(List<ServiceConfig> removed) {
         ControllerConfig config = extended(removed);
         served = config.services();
@@ -240,6 +250,7 @@ public final class RemovedServices implements Runnable {
         }
     }
 
+    @GuardedBy("this")
     private ControllerConfig extended(List<ServiceConfig> removed) {
         List<ServiceConfig> services =
                 Stream.concat(configured.services().stream(), removed.stream()).toList();

@@ -1,5 +1,6 @@
 package registry.haproxy.runtime;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
@@ -39,7 +40,11 @@ public final class HaproxyProcess implements AutoCloseable {
     private final Redirect output;
     private volatile @Nullable ProcessHandle handle;
     private volatile boolean closed;
+
+    @GuardedBy("this")
     private boolean hasRun;
+
+    @GuardedBy("this")
     private long startedAt = System.nanoTime() - APART.toNanos();
 
     public HaproxyProcess(HaproxyConfig haproxy, Path masterSocket, Redirect output)
@@ -80,6 +85,7 @@ public final class HaproxyProcess implements AutoCloseable {
         start();
     }
 
+    @GuardedBy("this")
     private void start() throws IOException {
         String master = masterSocket + ",level,admin,mode,600";
         // With -db it stays our child although the configuration says "daemon".

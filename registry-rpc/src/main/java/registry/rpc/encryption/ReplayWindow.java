@@ -1,10 +1,14 @@
 package registry.rpc.encryption;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+
 /** Accepts each number of one sender once, and no old ones. */
 final class ReplayWindow {
     private static final int WIDTH = 64;
 
+    @GuardedBy("this")
     private long highest = -1;
+
     private long seen; // bit n: highest - n
 
     synchronized boolean accepts(long number) {

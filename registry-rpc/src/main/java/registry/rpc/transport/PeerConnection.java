@@ -1,5 +1,6 @@
 package registry.rpc.transport;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.EOFException;
@@ -197,6 +198,8 @@ public final class PeerConnection {
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition filled = lock.newCondition();
     private final Condition room = lock.newCondition();
+
+    @GuardedBy("lock")
     private ByteArrayOutputStream queue = new ByteArrayOutputStream(SMALL_BUFFER);
 
     /** When the last frame was complete. One that does not end is silence. */

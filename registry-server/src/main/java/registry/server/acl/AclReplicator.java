@@ -1,5 +1,6 @@
 package registry.server.acl;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -45,18 +46,32 @@ public final class AclReplicator implements AutoCloseable {
     private final BooleanSupplier leads;
     private final Thread thread = Thread.ofVirtual().name("token-copier").unstarted(this::run);
 
-    // Guarded by this.
+    @GuardedBy("this")
     private long index;
+
+    @GuardedBy("this")
     private Instant leaderSince = now();
+
+    @GuardedBy("this")
     private Instant lastSuccess = AclReplication.NEVER;
+
+    @GuardedBy("this")
     private Instant lastError = AclReplication.NEVER;
+
+    @GuardedBy("this")
     private String error = "";
+
+    @GuardedBy("this")
     private String logged = "";
+
+    @GuardedBy("this")
     private List<String> conflicts = List.of();
 
     /** The cluster that answers for the primary now, and the one that may replace another. */
+    @GuardedBy("this")
     private String offered = "";
 
+    @GuardedBy("this")
     private String accepted = "";
 
     /** Our index of tokens when all of them were last compared. Used by {@link #thread}. */
@@ -172,6 +187,7 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     /** When the copy was last complete; when this server began to lead if it does not know. */
+    @GuardedBy("this")
     private Instant since() {
         return lastSuccess.equals(AclReplication.NEVER) ? leaderSince : lastSuccess;
     }

@@ -1,5 +1,6 @@
 package registry.server.autopilot;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -46,7 +47,8 @@ final class ServerDirectory {
     /** The addresses of the other servers that are stored on disk. */
     private volatile SortedMap<String, InetSocketAddress> kept;
 
-    /** The thread of the last write of {@link #kept}. Guarded by this. */
+    /** The thread of the last write of {@link #kept}. */
+    @GuardedBy("this")
     private @Nullable Thread writer;
 
     ServerDirectory(ServerConfig config, RaftStorage disk, MembershipView members) {

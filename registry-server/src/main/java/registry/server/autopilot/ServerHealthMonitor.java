@@ -1,5 +1,6 @@
 package registry.server.autopilot;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -35,7 +36,7 @@ public final class ServerHealthMonitor {
     private final AutopilotConfig initial;
     private final InstantSource clock;
 
-    // Guarded by this.
+    @GuardedBy("this")
     private final Map<String, Health> healths = new HashMap<>();
 
     private record Health(boolean healthy, Instant since) {}

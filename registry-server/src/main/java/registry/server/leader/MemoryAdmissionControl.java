@@ -1,5 +1,6 @@
 package registry.server.leader;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -64,16 +65,21 @@ public final class MemoryAdmissionControl implements Proposer {
 
     private final HeapMonitor own;
 
+    @GuardedBy("this")
     private Heap smallest;
+
+    @GuardedBy("this")
     private Map<String, Map<String, String>> reportedFacts = new HashMap<>();
 
     /**
      * Bytes by which keys and sessions have grown since there is no room for them. Applications
      * take over from each other with these, so that they may grow a little.
      */
+    @GuardedBy("this")
     private long grown;
 
     /** Bytes by which existing rows of other tables have grown while the heap was full. */
+    @GuardedBy("this")
     private long updatedBytes;
 
     public MemoryAdmissionControl(
@@ -111,6 +117,7 @@ public final class MemoryAdmissionControl implements Proposer {
         }
     }
 
+    @GuardedBy("this")
     private boolean isTooMuch(Op op, Heap heap) {
         if (op instanceof RestoreOp.Commit restore) {
             // The old state and the archive stay until it is done.
@@ -183,6 +190,8 @@ public final class MemoryAdmissionControl implements Proposer {
     }
 
     /** The smallest heap of a server, or a full one. */
+    @GuardedBy("this")
+    @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     private Heap smallest() {
         return consensus.peers().stream()
                 .map(this::heap)
@@ -191,6 +200,7 @@ public final class MemoryAdmissionControl implements Proposer {
     }
 
     /** A server that has not reported its heap yet is assumed to have the same as this one. */
+    @GuardedBy("this")
     private Heap heap(Consensus.Peer server) {
         String fact = reportedFacts.getOrDefault(server.id(), Map.of()).getOrDefault(FACT, "");
         String megabytes = fact.replace(FULL, "");

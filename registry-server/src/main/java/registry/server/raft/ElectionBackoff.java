@@ -1,5 +1,7 @@
 package registry.server.raft;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+
 /**
  * Lengthens the election timeout on busy machines. When votes come late, the server's own timers
  * fire late, or one leader after the other is missed, the machines are probably busy rather than
@@ -16,9 +18,16 @@ final class ElectionBackoff {
     /** Late by less is nothing to a timeout of 300 ms. */
     private static final long LATE_NANOS = 200_000_000;
 
+    @GuardedBy("this")
     private int doublings;
+
+    @GuardedBy("this")
     private long lastTrouble;
+
+    @GuardedBy("this")
     private boolean hasBegun;
+
+    @GuardedBy("this")
     private long lastBegun;
 
     /** A term begins because a server has missed the leader. */
@@ -43,6 +52,7 @@ final class ElectionBackoff {
         }
     }
 
+    @GuardedBy("this")
     private void trouble(int doublings, long now) {
         this.doublings = Math.min(MOST_DOUBLINGS, doublings);
         lastTrouble = now;
@@ -53,6 +63,7 @@ final class ElectionBackoff {
         return 1 << present(now);
     }
 
+    @GuardedBy("this")
     private int present(long now) {
         return (int) Math.max(0, doublings - (now - lastTrouble) / QUIET_NANOS);
     }

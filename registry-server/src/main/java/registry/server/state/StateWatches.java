@@ -1,5 +1,6 @@
 package registry.server.state;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
@@ -21,6 +22,8 @@ import registry.api.json.Strings;
  */
 public final class StateWatches {
     private final Consumer<Set<Thread>> wake;
+
+    @GuardedBy("this")
     private final TreeMap<String, Set<Thread>> buckets = new TreeMap<>();
 
     /**

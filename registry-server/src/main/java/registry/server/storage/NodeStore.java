@@ -92,6 +92,7 @@ public class NodeStore implements AutoCloseable {
     /** The {@link System#nanoTime} at which each running write started. */
     private final Map<Thread, Long> runningWrites = new ConcurrentHashMap<>();
 
+    // Guarded by the read-write lock above, which @GuardedBy cannot express.
     private boolean closed;
 
     /** Extended only by tests, which replace the disk below {@link #commit}. */

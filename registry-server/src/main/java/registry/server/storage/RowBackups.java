@@ -2,6 +2,7 @@ package registry.server.storage;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.ByteArrayOutputStream;
 import java.io.FileOutputStream;
 import java.io.IOException;
@@ -47,9 +48,13 @@ public final class RowBackups implements AutoCloseable {
     private final Path directory;
     private final Path file;
 
-    // Guarded by this.
+    @GuardedBy("this")
     private @Nullable FileOutputStream out;
+
+    @GuardedBy("this")
     private long size;
+
+    @GuardedBy("this")
     private long maxSize;
 
     public RowBackups(Path dataDir) {
@@ -124,6 +129,7 @@ public final class RowBackups implements AutoCloseable {
         return rows;
     }
 
+    @GuardedBy("this")
     private OutputStream open() throws IOException {
         close();
         PrivateFiles.createDirectory(directory);

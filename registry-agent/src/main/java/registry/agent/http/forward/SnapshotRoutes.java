@@ -1,5 +1,6 @@
 package registry.agent.http.forward;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -41,7 +42,8 @@ final class SnapshotRoutes {
     /** Where archives are kept until they are verified; null for the temporary directory. */
     private final @Nullable Path dataDir;
 
-    /** Whether what a killed process has left is removed. Guarded by this. */
+    /** Whether what a killed process has left is removed. */
+    @GuardedBy("this")
     private boolean swept;
 
     SnapshotRoutes(ForwardingHandler reads, AgentConfig config) {

@@ -1,5 +1,6 @@
 package registry.agent.http.listener;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -20,9 +21,11 @@ final class RoundRobinQueue {
     private final Executor selector;
 
     /** The pending tasks by client. The first client is next. */
+    @GuardedBy("this")
     private final SequencedMap<Object, Queue<Runnable>> pending = new LinkedHashMap<>();
 
-    private boolean scheduled; // guarded by this, like pending
+    @GuardedBy("this")
+    private boolean scheduled;
 
     /**
      * @param selector runs a task on the selector's thread, between two polls

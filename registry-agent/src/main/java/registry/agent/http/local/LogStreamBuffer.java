@@ -2,6 +2,7 @@ package registry.agent.http.local;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.ByteArrayOutputStream;
 import java.time.Instant;
 import java.util.ArrayDeque;
@@ -17,8 +18,14 @@ final class LogStreamBuffer {
     private static final int MAX_BYTES = 256 << 10;
 
     private final boolean json;
-    private final Deque<byte[]> lines = new ArrayDeque<>(); // guarded by this, as all below
+
+    @GuardedBy("this")
+    private final Deque<byte[]> lines = new ArrayDeque<>();
+
+    @GuardedBy("this")
     private int bytes;
+
+    @GuardedBy("this")
     private long dropped;
 
     LogStreamBuffer(boolean json) {

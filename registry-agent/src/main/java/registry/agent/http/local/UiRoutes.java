@@ -1,5 +1,6 @@
 package registry.agent.http.local;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;
@@ -53,7 +54,9 @@ final class UiRoutes {
     private record Content(byte[] html, String tag, String policy) {}
 
     private final AgentConfig config;
-    private @Nullable Content content; // guarded by this
+
+    @GuardedBy("this")
+    private @Nullable Content content;
 
     UiRoutes(AgentConfig config) {
         this.config = config;

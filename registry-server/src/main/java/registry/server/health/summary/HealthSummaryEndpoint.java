@@ -1,5 +1,6 @@
 package registry.server.health.summary;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -94,9 +95,8 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
      */
     private volatile Map<String, @Nullable Instant> firstSeen = Map.of();
 
-    /**
-     * Recent summaries, cached because many web UI clients poll concurrently. Guarded by itself.
-     */
+    /** Recent summaries, cached because many web UI clients poll concurrently. */
+    @GuardedBy("itself")
     private final Map<Asked, Made> cache = new LruMap<>(16);
 
     private record Asked(CompiledPolicy rules, String service) {}
