@@ -1,19 +1,19 @@
 package registry.api;
 
 import com.fasterxml.jackson.annotation.JsonAlias;
-import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import registry.api.json.IgnoresUnknownFields;
 
 /**
  * How an external monitor is to run a catalogue check; servers only store it. Only members that are
  * set are written, durations as Go text. Source: developer.hashicorp.com/consul/api-docs/catalog
  */
-@JsonIgnoreProperties(ignoreUnknown = true)
+@IgnoresUnknownFields
 @JsonInclude(JsonInclude.Include.NON_DEFAULT)
 public record HealthCheckDefinition(
         @JsonAlias("IntervalDuration") @Nullable Duration interval,

@@ -33,7 +33,7 @@ final class AclImporter {
 
     private AclImporter() {}
 
-    static Op command(@Nullable MessageType type, JsonNode request) throws IOException {
+    static Op<?> command(@Nullable MessageType type, JsonNode request) throws IOException {
         return switch (type) {
             case ACL_BOOTSTRAP -> rows(MessageType.ACL_TOKEN, List.of(request.path("Token")));
             case ACL_TOKEN -> rows(type, request.path("Tokens"));
@@ -46,19 +46,19 @@ final class AclImporter {
         };
     }
 
-    private static Op each(List<String> ids, Function<String, Op> deletion) {
+    private static Op<?> each(List<String> ids, Function<String, Op<?>> deletion) {
         return all(ids.stream().map(deletion).toList());
     }
 
-    static Op all(List<Op> ops) {
+    static Op<?> all(List<Op<?>> ops) {
         return tx -> {
             ops.forEach(op -> op.apply(tx));
             return true;
         };
     }
 
-    static Op rows(@Nullable MessageType type, Iterable<JsonNode> rows) throws IOException {
-        var ops = new ArrayList<Op>();
+    static Op<?> rows(@Nullable MessageType type, Iterable<JsonNode> rows) throws IOException {
+        var ops = new ArrayList<Op<?>>();
         for (JsonNode value : rows) {
             ObjectNode row = ConsulStructMapper.record(value, ObjectNode.class);
             // Its bytes are no text, and another hash is made here.
@@ -79,8 +79,8 @@ final class AclImporter {
         return all(ops);
     }
 
-    private static Op token(ObjectNode row) throws IOException {
-        var ops = new ArrayList<Op>();
+    private static Op<?> token(ObjectNode row) throws IOException {
+        var ops = new ArrayList<Op<?>>();
         ArrayNode policies =
                 row.path("Policies") instanceof ArrayNode given ? given : row.putArray("Policies");
         if (policies.isEmpty() && row.path("Type").asText("").equals("management")) {
@@ -103,7 +103,7 @@ final class AclImporter {
     }
 
     /** Gives imported tokens the rest of their time, and removes those that have expired. */
-    static Op restartExpiry(Instant now) {
+    static Op<?> restartExpiry(Instant now) {
         return tx -> {
             for (StoredToken row : List.copyOf(tx.table(AclTables.TOKENS).rows().values())) {
                 String expiration = row.token().expirationTime();

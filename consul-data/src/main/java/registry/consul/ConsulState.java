@@ -23,6 +23,7 @@ import registry.server.preparedquery.QueryTable;
 import registry.server.session.SessionTable;
 import registry.server.snapshot.ArchiveInfo;
 import registry.server.snapshot.SnapshotArchive;
+import registry.server.state.FeatureLevels;
 import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
@@ -118,7 +119,13 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
         int version = SnapshotArchive.VERSION;
         return new Imported(
                 new ArchiveInfo(meta.id(), state.index(), meta.term(), version, datacenter, ""),
-                new State(state.base(), state.index(), state.time(), state.tables(), indexes),
+                new State(
+                        state.base(),
+                        state.index(),
+                        state.time(),
+                        FeatureLevels.usedByRows(state),
+                        state.tables(),
+                        indexes),
                 new ImportReport(taken(state, agents.size()), left));
     }
 

@@ -54,7 +54,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
             JsonNode request =
                     MsgpackDecoder.read(
                             MessagePack.newDefaultUnpacker(command, 1, command.length - 1), false);
-            Op op = op(type, request);
+            Op<?> op = op(type, request);
             if (op != null) {
                 apply(index, op);
             }
@@ -67,7 +67,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
         }
     }
 
-    private void apply(long index, Op op) {
+    private void apply(long index, Op<?> op) {
         state = Fsm.after(state, index, state.time() + STEP_MILLIS, op);
         if (KvTable.hasPendingDelays(state)) {
             state =
@@ -86,7 +86,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
         return state;
     }
 
-    private @Nullable Op op(int type, JsonNode request) throws IOException {
+    private @Nullable Op<?> op(int type, JsonNode request) throws IOException {
         return switch (MessageType.of(type)) {
             case REGISTER -> new CatalogOp.Register(ConsulStructMapper.registration(request));
             case DEREGISTER ->
@@ -125,14 +125,14 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
                 entry.session());
     }
 
-    private Op session(JsonNode request) throws IOException {
+    private Op<?> session(JsonNode request) throws IOException {
         Session session = ConsulStructMapper.session(request.path("Session"));
         return request.path("Op").asText().equals("destroy")
                 ? new SessionOp.Destroy(session.id())
                 : new SessionOp.Create(session, ConsulStructMapper.graceMillis(session));
     }
 
-    private static Op query(JsonNode request) throws IOException {
+    private static Op<?> query(JsonNode request) throws IOException {
         PreparedQuery query = ConsulStructMapper.record(request.path("Query"), PreparedQuery.class);
         return switch (request.path("Op").asText()) {
             case "delete" -> new QueryOp.Delete(query.id());
@@ -141,7 +141,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
         };
     }
 
-    private static Op txn(JsonNode request) throws IOException {
+    private static Op<?> txn(JsonNode request) throws IOException {
         List<Txn.Op> steps = new ArrayList<>();
         for (JsonNode each : request.path("Ops")) {
             // Members that a step doesn't have are null, or have no verb.

@@ -35,7 +35,7 @@ final class SnapshotImporter {
     private final List<HealthCheck> checks = new ArrayList<>();
     private final Set<String> sessions = new HashSet<>();
     private final List<KvPair> pairs = new ArrayList<>();
-    private final List<Op> tokens = new ArrayList<>();
+    private final List<Op<?>> tokens = new ArrayList<>();
     private final Tx state;
     private final Map<String, Integer> left;
 
@@ -117,7 +117,7 @@ final class SnapshotImporter {
     }
 
     /** Puts the tokens, policies and roles into a state. */
-    Op tokens() {
+    Op<?> tokens() {
         return AclImporter.all(tokens);
     }
 

@@ -23,6 +23,7 @@ import registry.consul.ConsulAgentStateReader;
 import registry.consul.ConsulExport;
 import registry.consul.ConsulState;
 import registry.consul.SnapshotMeta;
+import registry.server.fsm.Features;
 import registry.server.fsm.Fsm;
 import registry.server.raft.SnapshotFile;
 import registry.server.snapshot.ArchiveInfo;
@@ -128,7 +129,7 @@ final class SnapshotCommands {
     private static void convert(Path own, OutputStream out) throws IOException {
         State state;
         try (InputStream in = SnapshotFile.openVerified(own)) {
-            state = new StateCodec(Fsm.TABLES).read(in);
+            state = new StateCodec(Fsm.TABLES).read(in, Features.SUPPORTED_LEVEL);
         }
         String id = own.getFileName().toString();
         var info = new ArchiveInfo(id, state.index(), 0, SnapshotArchive.VERSION, "", "");

@@ -1,6 +1,7 @@
 package registry.server;
 
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 import org.pcollections.HashTreePMap;
@@ -13,28 +14,29 @@ import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.CompiledPolicy;
 import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
-import registry.server.catalog.CatalogEndpoint;
 import registry.server.catalog.CatalogTable;
-import registry.server.catalog.HealthHistoryTable;
 import registry.server.catalog.IndexKeys;
-import registry.server.catalog.Instance;
+import registry.server.feature.TableSpec;
+import registry.server.fsm.Features;
 import registry.server.kv.KvTable;
-import registry.server.preparedquery.QueryTable;
 import registry.server.raft.Consensus;
 import registry.server.rpc.AclFilter;
 import registry.server.rpc.EndpointRegistry;
 import registry.server.rpc.ServerRoute;
 import registry.server.rpc.TokenResolver;
-import registry.server.session.SessionTable;
 import registry.server.state.State;
 import registry.server.state.Table;
 import registry.server.state.TableDef;
 
-/** Finds out who sends a call or a read, and which rows of the state the caller may see. */
+/**
+ * Authenticates the caller of a request, and filters the state to the rows that the caller may
+ * read.
+ */
 final class AccessControl implements AclFilter {
     private final TokenResolver tokens;
     private final EndpointRegistry handlers;
     private final Consensus consensus;
+    private final List<TableSpec<?>> tables = Features.tables();
 
     AccessControl(TokenResolver tokens, EndpointRegistry handlers, Consensus consensus) {
         this.tokens = tokens;
@@ -72,7 +74,7 @@ final class AccessControl implements AclFilter {
         }
     }
 
-    /** Tables that are not named here are empty for a caller without all rights. */
+    /** Applies the ACL filter of each table. A table without a filter is empty in the result. */
     @Override
     public State visible(State state, Authorizer caller, ServerRequest request, Runnable onRow) {
         if (caller.rules().equals(CompiledPolicy.ALL)) {
@@ -85,30 +87,15 @@ final class AccessControl implements AclFilter {
             return all.toState(state.indexes());
         }
         var shown = new FilteredTables(state, new HashMap<>(), onRow);
-        shown.only(CatalogTable.NODES, row -> sees(caller, row.node(), ""));
-        boolean namesOnly =
-                request.route() == CatalogEndpoint.SERVICES
-                        && !request.has("node-meta")
-                        && !request.has("filter");
-        shown.only(
-                CatalogTable.INSTANCES,
-                row -> namesOnly ? seesName(caller, row) : sees(state, caller, row));
-        shown.only(CatalogTable.CHECKS, row -> sees(caller, row.node(), row.serviceName()));
-        shown.only(HealthHistoryTable.CHANGES, row -> sees(caller, row.node(), row.serviceName()));
-        shown.only(KvTable.PAIRS, row -> caller.allows(Permission.read(Resource.KEY, row.key())));
-        shown.only(
-                KvTable.TOMBSTONES, row -> caller.allows(Permission.read(Resource.KEY, row.key())));
-        shown.only(
-                SessionTable.SESSIONS,
-                row -> caller.allows(Permission.read(Resource.SESSION, row.session().node())));
-        // Whoever knows a query may run it. Its endpoint decides who sees it.
-        shown.only(QueryTable.QUERIES, row -> true);
+        for (TableSpec<?> table : tables) {
+            shown.filter(table, caller, request);
+        }
         return shown.toState(indexes(state, caller, request));
     }
 
     /**
-     * Nobody learns in this way whether a name exists that he may not see: about what the read
-     * names the rights decide alone.
+     * For the object that a request names, the result depends only on the permissions. It therefore
+     * does not reveal whether a hidden object exists.
      */
     @Override
     public boolean isFiltered(Authorizer caller, ServerRequest request, boolean hidden) {
@@ -127,7 +114,10 @@ final class AccessControl implements AclFilter {
                         || rules.allow(Permission.read(Resource.NODE, name)));
     }
 
-    /** The index of a hidden service would tell that the service exists. */
+    /**
+     * Returns the indexes without that of a hidden service, which would reveal that the service
+     * exists.
+     */
     private PSortedMap<String, Long> indexes(
             State state, Authorizer caller, ServerRequest request) {
         String name = request.name();
@@ -142,6 +132,13 @@ final class AccessControl implements AclFilter {
     }
 
     private record FilteredTables(State state, Map<TableDef<?>, Table<?>> tables, Runnable onRow) {
+        <R> void filter(TableSpec<R> spec, Authorizer caller, ServerRequest request) {
+            TableSpec.RowFilter<R> filter = spec.aclFilter();
+            if (filter != null) {
+                only(spec.table(), filter.visibleTo(caller, state, request));
+            }
+        }
+
         <R> void only(TableDef<R> def, Predicate<R> seen) {
             tables.put(
                     def,
@@ -154,24 +151,12 @@ final class AccessControl implements AclFilter {
 
         State toState(PSortedMap<String, Long> indexes) {
             return new State(
-                    state.base(), state.index(), state.time(), HashTreePMap.from(tables), indexes);
+                    state.base(),
+                    state.index(),
+                    state.time(),
+                    state.featureLevel(),
+                    HashTreePMap.from(tables),
+                    indexes);
         }
-    }
-
-    private static boolean sees(State state, Authorizer caller, Instance instance) {
-        var node = state.get(CatalogTable.NODES, instance.node());
-        return node != null && sees(caller, node.node(), instance.service().service());
-    }
-
-    private static boolean seesName(Authorizer caller, Instance instance) {
-        return caller.allows(Permission.read(Resource.SERVICE, instance.service().service()));
-    }
-
-    /**
-     * @param service on the node; empty for what belongs to the node itself
-     */
-    private static boolean sees(Authorizer caller, String node, String service) {
-        return caller.allows(Permission.read(Resource.NODE, node))
-                && (service.isEmpty() || caller.allows(Permission.read(Resource.SERVICE, service)));
     }
 }

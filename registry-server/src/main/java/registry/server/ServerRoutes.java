@@ -3,21 +3,9 @@ package registry.server;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.rpc.RpcRoute;
-import registry.server.acl.AclEndpoint;
-import registry.server.catalog.CatalogEndpoint;
-import registry.server.health.HealthEndpoint;
-import registry.server.health.UiEndpoint;
-import registry.server.health.summary.HealthSummaryEndpoint;
-import registry.server.kv.KvEndpoint;
-import registry.server.operator.OperatorEndpoint;
-import registry.server.operator.StatusEndpoint;
-import registry.server.preparedquery.QueryEndpoint;
-import registry.server.session.SessionEndpoint;
-import registry.server.snapshot.SnapshotEndpoint;
-import registry.server.txn.TxnEndpoint;
+import registry.server.fsm.Features;
 
 /**
  * The declarations of all routes that servers offer. Agents build their HTTP API from this list, so
@@ -25,20 +13,8 @@ import registry.server.txn.TxnEndpoint;
  */
 public final class ServerRoutes {
     private static final List<RpcRoute> ALL =
-            Stream.of(
-                            AclEndpoint.ROUTES,
-                            CatalogEndpoint.ROUTES,
-                            HealthEndpoint.ROUTES,
-                            HealthSummaryEndpoint.ROUTES,
-                            KvEndpoint.ROUTES,
-                            OperatorEndpoint.ROUTES,
-                            QueryEndpoint.ROUTES,
-                            SessionEndpoint.ROUTES,
-                            SnapshotEndpoint.ROUTES,
-                            StatusEndpoint.ROUTES,
-                            TxnEndpoint.ROUTES,
-                            UiEndpoint.ROUTES)
-                    .<RpcRoute>flatMap(List::stream)
+            Features.endpoints().stream()
+                    .<RpcRoute>flatMap(endpoint -> endpoint.routes().stream())
                     .toList();
 
     private static final Map<String, RpcRoute> BY_NAME = indexByName();

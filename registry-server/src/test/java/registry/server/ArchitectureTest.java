@@ -1,7 +1,6 @@
 package registry.server;
 
 import static com.tngtech.archunit.base.DescribedPredicate.describe;
-import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
@@ -9,12 +8,15 @@ import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.sli
 
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.AccessTarget;
+import com.tngtech.archunit.core.domain.JavaCall;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import java.util.Set;
+import registry.server.state.Deterministic;
+import registry.server.state.Op;
 
 /** The walls between the server's packages. */
 @AnalyzeClasses(packages = "registry.server", importOptions = ImportOption.DoNotIncludeTests.class)
@@ -189,16 +191,37 @@ class ArchitectureTest {
                                                     || type.getPackageName()
                                                             .equals("java.util.random")));
 
+    /** Without this rule, a helper that lacks the annotation would escape the two rules above. */
+    @ArchTest
+    static final ArchRule deterministicCodeCallsOnlyDeterministicCode =
+            noClasses()
+                    .that(onFsmPath())
+                    .and()
+                    .resideOutsideOfPackage("registry.server.fsm..")
+                    .should()
+                    .callCodeUnitWhere(
+                            describe(
+                                    "the target is server code that is not @Deterministic",
+                                    ArchitectureTest::leavesDeterministicCode));
+
+    private static boolean leavesDeterministicCode(JavaCall<?> call) {
+        JavaClass owner = call.getTargetOwner().getBaseComponentType();
+        boolean isRecordAccessor =
+                owner.isRecord() && owner.tryGetField(call.getName()).isPresent();
+        return owner.getPackageName().startsWith("registry.server.")
+                && !isRecordAccessor
+                && !onFsmPath().test(owner);
+    }
+
     private static DescribedPredicate<JavaClass> onFsmPath() {
-        return resideInAPackage("registry.server.state..")
-                .or(resideInAPackage("registry.server.fsm.."))
-                .or(
-                        describe(
-                                "tables and ops",
-                                type ->
-                                        type.getName()
-                                                .matches(
-                                                        "registry\\.server\\.\\w+\\.(\\w+(Tables?|Op|Changes)|TxnExecutor|LockDelay|Tombstone)(\\$.*)?")))
-                .as("lie on the FSM's path");
+        return resideInAnyPackage("registry.server.state..", "registry.server.fsm..")
+                .or(describe("are commands or @Deterministic", ArchitectureTest::isDeterministic))
+                .as("run while a command is applied");
+    }
+
+    private static boolean isDeterministic(JavaClass type) {
+        return type.isAssignableTo(Op.class)
+                || type.isAnnotatedWith(Deterministic.class)
+                || type.getEnclosingClass().filter(ArchitectureTest::isDeterministic).isPresent();
     }
 }

@@ -46,12 +46,13 @@ import registry.rpc.RequestId;
 import registry.rpc.RouteFlag;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
+import registry.rpc.WriteContext;
 import registry.rpc.acl.DefaultPolicy;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
-import registry.server.dedup.DedupOp;
 import registry.server.dedup.RejectOp;
-import registry.server.fsm.CommandTypes;
+import registry.server.feature.CommandType;
+import registry.server.fsm.Features;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
 import registry.server.preparedquery.QueryEndpoint;
@@ -366,9 +367,9 @@ class ExtremeValuesTest {
     private void checkCommands(long seed) throws Exception {
         try (var _ = start(seed, true)) {
             var log = new LogProposer(test.consensus, (Fsm) test.consensus.applier(), () -> 0);
-            List<Class<? extends Op>> types =
-                    CommandTypes.all().stream().filter(type -> type != DedupOp.class).toList();
-            var neverApplied = new HashSet<>(CommandTypes.all());
+            List<CommandType<?>> types = Features.commands();
+            var neverApplied = new HashSet<Class<?>>();
+            types.forEach(type -> neverApplied.add(type.opClass()));
             long number = 0;
             for (int round = 0;
                     round < MIN_ROUNDS || round < MAX_ROUNDS && !neverApplied.isEmpty();
@@ -377,21 +378,19 @@ class ExtremeValuesTest {
                     // Start with one valid command of each type: ACL bootstrap succeeds only once.
                     boolean firstPass = round == 0 && i < types.size();
                     json.setExtremeRate(firstPass ? 0 : json.pick(EXTREME_RATES));
-                    Class<? extends Op> type = firstPass ? types.get(i) : json.pick(types);
-                    Op op;
+                    Class<? extends Op<?>> type =
+                            (firstPass ? types.get(i) : json.pick(types)).opClass();
+                    Op<?> op;
                     try {
                         op = Json.read(json.object(type).getBytes(UTF_8), type);
                     } catch (UncheckedIOException e) {
                         continue; // A number is out of range, or a required field is null.
                     }
                     boolean deduplicated = !firstPass && i % 3 == 0;
-                    Op command =
-                            deduplicated
-                                    ? new DedupOp(new RequestId("client", ++number, number), 0, op)
-                                    : op;
+                    RequestId id = deduplicated ? new RequestId("client", ++number, number) : null;
                     try {
-                        log.propose(command);
-                        neverApplied.remove(command.getClass());
+                        WriteContext.as(id, () -> log.propose(op));
+                        neverApplied.remove(type);
                     } catch (ApiException e) {
                         if (deduplicated
                                 && op instanceof RejectOp rejection

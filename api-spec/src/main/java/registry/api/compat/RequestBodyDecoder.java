@@ -20,6 +20,7 @@ import java.util.function.Function;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
+import registry.api.json.IgnoresUnknownFields;
 import registry.api.json.Json;
 
 /**
@@ -184,9 +185,9 @@ public final class RequestBodyDecoder {
         var ignored = type.getAnnotation(JsonIgnoreProperties.class);
         if (ignored != null) {
             ignore(ignored.value());
-            if (ignored.ignoreUnknown()) {
-                ignoreRest();
-            }
+        }
+        if (type.isAnnotationPresent(IgnoresUnknownFields.class)) {
+            ignoreRest();
         }
         return type.cast(form.make(values));
     }

@@ -19,15 +19,9 @@ import registry.api.json.Strings;
  * several rules about the same name or prefix DENY wins, then the larger access.
  */
 public final class CompiledPolicy {
-    public static final List<Rule> EVERYTHING = everywhere(AccessLevel.WRITE);
+    public static final List<Rule> EVERYTHING = Rule.everywhere(AccessLevel.WRITE);
 
     public static final CompiledPolicy ALL = of(EVERYTHING, false);
-
-    public static List<Rule> everywhere(AccessLevel access) {
-        return Arrays.stream(Resource.values())
-                .map(resource -> new Rule(resource, true, "", access))
-                .toList();
-    }
 
     /** By the resources' ordinals. */
     private final List<Names> resources;

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.TextNode;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -132,5 +133,12 @@ public record Rule(Resource resource, boolean prefix, String name, AccessLevel a
             }
             return access;
         }
+    }
+
+    /** Returns the rules that grant an access level to every resource. */
+    public static List<Rule> everywhere(AccessLevel access) {
+        return Arrays.stream(Resource.values())
+                .map(resource -> new Rule(resource, true, "", access))
+                .toList();
     }
 }

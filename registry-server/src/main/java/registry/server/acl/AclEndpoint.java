@@ -208,12 +208,12 @@ public record AclEndpoint(
             String method,
             String path,
             TableDef<?> table,
-            BiFunction<State, ServerRequest, Supplier<AclOp>> reader) {
+            BiFunction<State, ServerRequest, Supplier<AclOp<?>>> reader) {
         return write(
                 method,
                 path,
                 (endpoint, state, caller, request) -> {
-                    Supplier<AclOp> change = reader.apply(state, request);
+                    Supplier<AclOp<?>> change = reader.apply(state, request);
                     caller.require(WRITE);
                     AclReplicator primary = endpoint.copier.get();
                     return primary == null || isOwn(state, table, request.name(), change)
@@ -223,14 +223,14 @@ public record AclEndpoint(
     }
 
     private static boolean isOwn(
-            State state, TableDef<?> table, String id, Supplier<AclOp> change) {
+            State state, TableDef<?> table, String id, Supplier<AclOp<?>> change) {
         return id.isEmpty()
                 ? change.get() instanceof AclOp.CreateToken(AclToken token, _) && token.local()
                 : ReplicatedAclTable.isOwn(state, table, Keys.fold(id));
     }
 
     /** The result is what was written, or {@code true} for a deletion. */
-    private JsonNode propose(AclOp op) {
+    private JsonNode propose(AclOp<?> op) {
         return Json.tree(proposer.propose(op).toString().getBytes(StandardCharsets.UTF_8));
     }
 

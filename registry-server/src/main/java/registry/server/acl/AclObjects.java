@@ -16,6 +16,7 @@ import registry.api.AclToken;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.util.Sha256;
+import registry.server.state.Deterministic;
 import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
@@ -25,6 +26,7 @@ import registry.server.state.Tx;
  * indexes, and links to policies and roles. Rows have the IDs of these alone, since names change;
  * what is shown has both.
  */
+@Deterministic
 public final class AclObjects {
     static final Kind<AclPolicy> POLICY =
             new Kind<>("Policy", "Policies", AclTables.POLICIES, AclPolicy::name);

@@ -19,14 +19,14 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /** What changes tokens, policies and roles. Objects in results are JSON. */
-public sealed interface AclOp extends Op {
+public sealed interface AclOp<T> extends Op<T> {
     /**
      * Adds the objects that always exist, and the configured management token.
      *
      * @param created the time of day, for the new tokens
      * @param management its secret is the configured one; null for none
      */
-    record Initialize(String created, @Nullable AclToken management) implements AclOp {
+    record Initialize(String created, @Nullable AclToken management) implements AclOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
             if (tx.get(AclTables.POLICIES, AclTables.MANAGEMENT) == null) {
@@ -55,7 +55,7 @@ public sealed interface AclOp extends Op {
      *
      * @param reset the index of the last bootstrap, when there may be another one; else 0
      */
-    record Bootstrap(AclToken token, long reset) implements AclOp {
+    record Bootstrap(AclToken token, long reset) implements AclOp<String> {
         /** Throws an {@link ApiException} if the state does not allow this bootstrap. */
         void requireAllowed(StateView state) {
             long last = state.index(AclTables.BOOTSTRAP);
@@ -88,7 +88,7 @@ public sealed interface AclOp extends Op {
      *
      * @param lifetimeMillis 0 when it does not expire
      */
-    record CreateToken(AclToken token, long lifetimeMillis) implements AclOp {
+    record CreateToken(AclToken token, long lifetimeMillis) implements AclOp<String> {
         @Override
         public String apply(Tx tx) {
             if (tx.get(AclTables.TOKENS, AclTables.key(token)) != null) {
@@ -106,7 +106,7 @@ public sealed interface AclOp extends Op {
     }
 
     /** Changes what a token is given; the result is the token. */
-    record UpdateToken(AclToken token) implements AclOp {
+    record UpdateToken(AclToken token) implements AclOp<String> {
         @Override
         public String apply(Tx tx) {
             StoredToken before = tx.get(AclTables.TOKENS, AclTables.key(token));
@@ -135,7 +135,7 @@ public sealed interface AclOp extends Op {
     }
 
     /** Removes tokens; unknown ones have gone already. */
-    record DeleteTokens(List<String> accessorIds) implements AclOp {
+    record DeleteTokens(List<String> accessorIds) implements AclOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
             accessorIds.forEach(id -> delete(tx, AclTables.TOKENS, id));
@@ -144,7 +144,7 @@ public sealed interface AclOp extends Op {
     }
 
     /** Binds a node to the token of its agent, unless it is bound already. */
-    record BindNode(NodeToken token) implements AclOp {
+    record BindNode(NodeToken token) implements AclOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
             if (AclTables.boundTo(tx, token.node()) == null) {
@@ -155,7 +155,7 @@ public sealed interface AclOp extends Op {
     }
 
     /** Adds a policy, or puts it in the place of the one with its ID; the result is the policy. */
-    record PutPolicy(AclPolicy policy, boolean create) implements AclOp {
+    record PutPolicy(AclPolicy policy, boolean create) implements AclOp<String> {
         @Override
         public String apply(Tx tx) {
             AclPolicy before = tx.get(AclTables.POLICIES, policy.id());
@@ -173,7 +173,7 @@ public sealed interface AclOp extends Op {
     }
 
     /** Removes a policy, also from tokens and roles. */
-    record DeletePolicy(String id) implements AclOp {
+    record DeletePolicy(String id) implements AclOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
             return delete(tx, AclTables.POLICIES, id, AclTables.TOKENS, AclTables.ROLES);
@@ -181,7 +181,7 @@ public sealed interface AclOp extends Op {
     }
 
     /** Adds a role, or puts it in the place of the one with its ID; the result is the role. */
-    record PutRole(AclRole role, boolean create) implements AclOp {
+    record PutRole(AclRole role, boolean create) implements AclOp<String> {
         @Override
         public String apply(Tx tx) {
             AclGrants linked = AclObjects.linked(tx, role.grants());
@@ -190,7 +190,7 @@ public sealed interface AclOp extends Op {
     }
 
     /** Removes a role, also from tokens. */
-    record DeleteRole(String id) implements AclOp {
+    record DeleteRole(String id) implements AclOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
             return delete(tx, AclTables.ROLES, id, AclTables.TOKENS);
@@ -209,7 +209,7 @@ public sealed interface AclOp extends Op {
             List<AclRole> roles,
             List<CreateToken> tokens,
             List<String> gone)
-            implements AclOp {
+            implements AclOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
             gone.forEach(key -> ReplicatedAclTable.remove(tx, key));

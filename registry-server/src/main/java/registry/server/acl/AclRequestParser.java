@@ -90,7 +90,7 @@ public final class AclRequestParser {
      *
      * @param secret of that token; empty for none
      */
-    public static AclOp begin(String secret) {
+    public static AclOp<?> begin(String secret) {
         return new AclOp.Initialize(
                 Instant.now().toString(),
                 secret.isEmpty() ? null : management(secret, "Initial Management Token"));
@@ -142,7 +142,7 @@ public final class AclRequestParser {
                 });
     }
 
-    static Supplier<AclOp> createToken(State state, ServerRequest request) {
+    static Supplier<AclOp<?>> createToken(State state, ServerRequest request) {
         Wanted wanted = token(request);
         return () -> {
             Duration lifetime = lifetime(wanted.token(), wanted.lifetime());
@@ -153,7 +153,7 @@ public final class AclRequestParser {
         };
     }
 
-    static Supplier<AclOp> updateToken(State state, ServerRequest request) {
+    static Supplier<AclOp<?>> updateToken(State state, ServerRequest request) {
         AclToken token = token(request).token();
         requireSame(request, token.accessorId(), "Token Accessor");
         return () -> {
@@ -164,7 +164,7 @@ public final class AclRequestParser {
         };
     }
 
-    static Supplier<AclOp> cloneToken(State state, ServerRequest request) {
+    static Supplier<AclOp<?>> cloneToken(State state, ServerRequest request) {
         String description = token(request).token().description();
         return () -> copy(existing(state, request), description);
     }
@@ -178,7 +178,7 @@ public final class AclRequestParser {
         return Json.read(Json.write(AclObjects.shown(state, token)), AclToken.class);
     }
 
-    static Supplier<AclOp> deleteToken(State state, ServerRequest request) {
+    static Supplier<AclOp<?>> deleteToken(State state, ServerRequest request) {
         return () -> {
             String accessorId = Keys.fold(request.name());
             if (!Keys.isUuid(accessorId)) {
@@ -197,7 +197,7 @@ public final class AclRequestParser {
     }
 
     /** A new token that is given what the source is; it expires at the same time. */
-    private static AclOp copy(AclToken source, String description) {
+    private static AclOp<?> copy(AclToken source, String description) {
         AclToken token =
                 new AclToken(
                         "",
@@ -217,7 +217,7 @@ public final class AclRequestParser {
     /**
      * @param lifetime null when it does not expire
      */
-    private static AclOp create(AclToken wanted, @Nullable Duration lifetime) {
+    private static AclOp<?> create(AclToken wanted, @Nullable Duration lifetime) {
         PolicyTemplates.check(wanted.grants());
         if (!wanted.accessorId().isEmpty()) {
             Keys.requireUuid(
@@ -283,7 +283,7 @@ public final class AclRequestParser {
         return wanted;
     }
 
-    static Supplier<AclOp> putPolicy(State state, ServerRequest request) {
+    static Supplier<AclOp<?>> putPolicy(State state, ServerRequest request) {
         AclPolicy policy = body(request, "Policy", body -> body.record(AclPolicy.class));
         requireSame(request, policy.id(), "Policy");
         return () -> {
@@ -301,7 +301,7 @@ public final class AclRequestParser {
         };
     }
 
-    static Supplier<AclOp> deletePolicy(State state, ServerRequest request) {
+    static Supplier<AclOp<?>> deletePolicy(State state, ServerRequest request) {
         return () -> {
             String builtin = BUILTIN.get(request.name());
             if (builtin != null) {
@@ -312,7 +312,7 @@ public final class AclRequestParser {
         };
     }
 
-    static Supplier<AclOp> putRole(State state, ServerRequest request) {
+    static Supplier<AclOp<?>> putRole(State state, ServerRequest request) {
         AclRole role = body(request, "Role", body -> body.record(AclRole.class));
         requireSame(request, role.id(), "Role");
         return () -> {
@@ -324,7 +324,7 @@ public final class AclRequestParser {
         };
     }
 
-    static Supplier<AclOp> deleteRole(State state, ServerRequest request) {
+    static Supplier<AclOp<?>> deleteRole(State state, ServerRequest request) {
         return () -> new AclOp.DeleteRole(request.name());
     }
 

@@ -1,5 +1,6 @@
 package registry.server.acl;
 
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.stream.Collectors;
@@ -9,17 +10,19 @@ import registry.api.AclObject;
 import registry.api.AclPolicy;
 import registry.api.AclRole;
 import registry.api.AclToken;
+import registry.common.util.Sha256;
 import registry.rpc.acl.AccessLevel;
 import registry.rpc.acl.Authorizer;
-import registry.rpc.acl.CompiledPolicy;
 import registry.rpc.acl.Rule;
 import registry.server.rpc.TokenResolver;
+import registry.server.state.Deterministic;
 import registry.server.state.Keys;
 import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /** The tables of tokens, policies and roles. Each has the scope of its name. */
+@Deterministic
 public final class AclTables {
     /** The policy that grants everything. */
     public static final String MANAGEMENT = "00000000-0000-0000-0000-000000000001";
@@ -30,13 +33,13 @@ public final class AclTables {
                     "00000000-0000-0000-0000-000000000002",
                     "builtin/global-read-only",
                     "Builtin Policy that grants unlimited read-only access to all components",
-                    text(CompiledPolicy.everywhere(AccessLevel.READ)));
+                    text(Rule.everywhere(AccessLevel.READ)));
 
     /** Its index is that of the last bootstrap; without one there is none yet. */
     static final String BOOTSTRAP = "acl-bootstrap";
 
     private static final TableDef.SecondaryIndex<StoredToken> BY_SECRET =
-            new TableDef.SecondaryIndex<>(row -> StateTokenResolver.digest(row.token().secretId()));
+            new TableDef.SecondaryIndex<>(row -> digest(row.token().secretId()));
 
     public static final TableDef<StoredToken> TOKENS =
             TableDef.of(
@@ -93,11 +96,7 @@ public final class AclTables {
 
     /** The token of a secret that has not expired, or null. */
     static @Nullable AclToken bySecret(StateView state, String secret) {
-        return state
-                .table(TOKENS)
-                .group(BY_SECRET, StateTokenResolver.digest(secret))
-                .values()
-                .stream()
+        return state.table(TOKENS).group(BY_SECRET, digest(secret)).values().stream()
                 .filter(row -> !row.isExpired(state.time()))
                 .map(StoredToken::token)
                 .findFirst()
@@ -167,7 +166,7 @@ public final class AclTables {
     }
 
     static boolean isSecretInUse(StateView state, String secret) {
-        return !state.table(TOKENS).group(BY_SECRET, StateTokenResolver.digest(secret)).isEmpty();
+        return !state.table(TOKENS).group(BY_SECRET, digest(secret)).isEmpty();
     }
 
     public static <R extends AclObject<R>> R put(Tx tx, TableDef<R> def, R object) {
@@ -208,5 +207,10 @@ public final class AclTables {
     /** The node was removed: its name is free for another agent. */
     public static void release(Tx tx, String node) {
         tx.delete(NODES, Keys.fold(node));
+    }
+
+    /** Returns the digest by which tokens are indexed. */
+    static String digest(String secret) {
+        return Sha256.hex(secret.getBytes(StandardCharsets.UTF_8), 32);
     }
 }

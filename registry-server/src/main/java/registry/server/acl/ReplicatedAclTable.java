@@ -13,6 +13,7 @@ import registry.api.AclPolicy;
 import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.rpc.acl.Authorizer;
+import registry.server.state.Deterministic;
 import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
@@ -22,6 +23,7 @@ import registry.server.state.Tx;
  * this datacenter, also copies that were changed here while it had no primary: they are changed
  * here, and no copy takes their place.
  */
+@Deterministic
 public final class ReplicatedAclTable {
     /**
      * A copied object.
@@ -117,7 +119,7 @@ public final class ReplicatedAclTable {
                 String title = "token %s \"%s\"".formatted(each.accessorId(), each.description());
                 var links = new ArrayList<>(each.grants().policies());
                 links.addAll(each.roles());
-                String digest = StateTokenResolver.digest(each.secretId());
+                String digest = AclTables.digest(each.secretId());
                 var row = new StoredToken(each, 0);
                 if ((end.isEmpty() || left > 0)
                         && isMissing(AclTables.TOKENS, row, digest, title, links)) {

@@ -1,6 +1,5 @@
 package registry.server.acl;
 
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -12,7 +11,6 @@ import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.api.ApiException;
 import registry.api.Node;
-import registry.common.util.Sha256;
 import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.CompiledPolicy;
 import registry.rpc.acl.DefaultPolicy;
@@ -155,7 +153,7 @@ public final class StateTokenResolver implements TokenResolver {
      * nothing about the secrets there are.
      */
     public static String digest(String secret) {
-        return Sha256.hex(secret.getBytes(StandardCharsets.UTF_8), 32);
+        return AclTables.digest(secret);
     }
 
     private ResolvedToken grant(State state, AclToken token, String accessorId, String end) {

@@ -3,12 +3,14 @@ package registry.server.autopilot;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import registry.api.AutopilotConfig;
+import registry.server.state.Deterministic;
 import registry.server.state.Op;
 import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /** Autopilot's configuration: one row, or none before the first write. */
+@Deterministic
 public final class AutopilotTable {
     private static final String KEY = "config";
 
@@ -30,7 +32,7 @@ public final class AutopilotTable {
     }
 
     /** The result is whether the configuration was written. */
-    public record Write(AutopilotConfig config, Verb verb, long cas) implements Op {
+    public record Write(AutopilotConfig config, Verb verb, long cas) implements Op<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
             AutopilotConfig before = AutopilotTable.config(tx);

@@ -7,7 +7,7 @@ import registry.server.state.StateView;
 import registry.server.state.Tx;
 
 /** What changes the catalogue. */
-public sealed interface CatalogOp extends Op {
+public sealed interface CatalogOp extends Op<Boolean> {
     /**
      * Registers a node, and optionally a service and checks.
      *

@@ -8,11 +8,13 @@ import org.jspecify.annotations.Nullable;
 import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.api.ServiceEntry;
+import registry.server.state.Deterministic;
 import registry.server.state.Keys;
 import registry.server.state.StateView;
 import registry.server.state.TableDef;
 
 /** Nodes, instances and checks: their tables, and what is read of them. */
+@Deterministic
 public final class CatalogTable {
     static final TableDef.SecondaryIndex<Node> BY_ID =
             new TableDef.SecondaryIndex<>(

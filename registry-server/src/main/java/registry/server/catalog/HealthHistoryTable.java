@@ -8,11 +8,13 @@ import org.jspecify.annotations.Nullable;
 import registry.api.HealthChange;
 import registry.api.HealthCheck;
 import registry.api.NodeService;
+import registry.server.state.Deterministic;
 import registry.server.state.Keys;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /** The last changes in the health of the cluster, in the order of the log. */
+@Deterministic
 public final class HealthHistoryTable {
     /** As many as the agent of a check keeps: one that flaps does not displace the others. */
     static final int MAX_PER_CHECK = 100;

@@ -1,11 +1,13 @@
 package registry.server.catalog;
 
+import registry.server.state.Deterministic;
 import registry.server.state.Keys;
 
 /**
  * What of the catalogue has an index or is watched on its own. Scopes with a name take it in any
  * case and end it, so that {@code web} is no prefix of {@code web-2}.
  */
+@Deterministic
 public final class IndexKeys {
     public static final String NODES = "nodes";
     public static final String SERVICES = "services";

@@ -1,6 +1,7 @@
 package registry.server.catalog;
 
 import registry.api.NodeService;
+import registry.server.state.Deterministic;
 import registry.server.state.Keys;
 
 /**
@@ -8,6 +9,7 @@ import registry.server.state.Keys;
  *
  * @param node key of the node that carries it: the name in lower case
  */
+@Deterministic
 public record Instance(String node, NodeService service) {
     public String key() {
         return Keys.join(node, id());

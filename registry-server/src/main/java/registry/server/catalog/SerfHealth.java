@@ -1,8 +1,10 @@
 package registry.server.catalog;
 
 import registry.api.HealthCheck;
+import registry.server.state.Deterministic;
 
 /** The node check that reports whether an agent is alive, with Consul's name and outputs. */
+@Deterministic
 public final class SerfHealth {
     private SerfHealth() {}
 

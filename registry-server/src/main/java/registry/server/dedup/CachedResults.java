@@ -1,6 +1,7 @@
 package registry.server.dedup;
 
 import java.util.List;
+import registry.server.state.Deterministic;
 
 /**
  * The results that one client may still ask for again.
@@ -10,6 +11,7 @@ import java.util.List;
  * @param bytes the approximate memory that the results need
  * @param done the results from {@code oldest} on, in the order in which they were applied
  */
+@Deterministic
 record CachedResults(String id, long oldest, long time, int bytes, List<Done> done) {
     record Done(long number, int part, StoredResult result) {}
 }

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Optional;
 import registry.api.ApiException;
 import registry.rpc.RequestId;
+import registry.server.state.Deterministic;
 import registry.server.state.State;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
@@ -26,6 +27,7 @@ import registry.server.state.Tx;
  *   <li>Clients are removed after a day without a write, or sooner if the table is full.
  * </ul>
  */
+@Deterministic
 public final class DedupTable {
     /** The results by client. Snapshots that users save do not contain this table. */
     public static final TableDef<CachedResults> CLIENTS =
@@ -55,7 +57,7 @@ public final class DedupTable {
     private DedupTable() {}
 
     /** Returns the command's result. A rejection is returned, not thrown, because it is stored. */
-    static Object apply(Tx tx, DedupOp once) {
+    static <R> Object apply(Tx tx, DedupOp<R> once) {
         RequestId id = once.id();
         if (id.oldest() < 0
                 || id.number() < id.oldest()
@@ -73,20 +75,24 @@ public final class DedupTable {
         }
         for (CachedResults.Done done : client.done()) {
             if (done.number() == id.number() && done.part() == once.part()) {
-                return done.result().replay();
+                return done.result().replay(once.resultType());
             }
         }
         Object result;
+        StoredResult stored;
         try {
-            result = once.op().apply(tx);
+            R value = once.op().apply(tx);
+            result = value;
+            stored = StoredResult.of(value, once.resultType());
         } catch (ApiException rejection) {
             tx.undo();
             result = rejection;
+            stored = StoredResult.of(rejection);
         }
         if (known == null) {
             makeRoomForClient(tx);
         }
-        CachedResults updated = with(client, once, StoredResult.of(result), tx.time());
+        CachedResults updated = with(client, once, stored, tx.time());
         if (updated.bytes() > SMALL_CLIENT_BYTES && !makeRoomForBytes(tx, updated)) {
             // The exception undoes the command, so no outcome has to be stored.
             throw new ApiException(
@@ -109,7 +115,7 @@ public final class DedupTable {
     }
 
     private static CachedResults with(
-            CachedResults client, DedupOp once, StoredResult result, long time) {
+            CachedResults client, DedupOp<?> once, StoredResult result, long time) {
         long oldest = Math.max(client.oldest(), once.id().oldest());
         var done = new ArrayList<CachedResults.Done>(client.done().size() + 1);
         int bytes = 0;

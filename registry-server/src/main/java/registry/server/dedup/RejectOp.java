@@ -9,7 +9,7 @@ import registry.server.state.Tx;
  * Records in the log that a retried write was rejected before it reached the log. An earlier
  * attempt that arrives later then gets the same rejection instead of being applied.
  */
-public record RejectOp(ApiException.Kind kind, String text) implements Op {
+public record RejectOp(ApiException.Kind kind, String text) implements Op<Boolean> {
     private static final int MAX_TEXT_CHARS = 1_024;
 
     public static RejectOp of(ApiException rejection) {
@@ -22,7 +22,7 @@ public record RejectOp(ApiException.Kind kind, String text) implements Op {
     }
 
     @Override
-    public Object apply(Tx tx) {
+    public Boolean apply(Tx tx) {
         throw new ApiException(kind, text);
     }
 }

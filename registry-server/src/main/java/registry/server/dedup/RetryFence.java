@@ -19,7 +19,7 @@ import registry.server.state.State;
  * @param state returns the current state
  * @param log proposes a command as part of the current write; throws if it is rejected
  */
-public record RetryFence(Supplier<State> state, Consumer<Op> log) {
+public record RetryFence(Supplier<State> state, Consumer<Op<?>> log) {
     /**
      * Returns normally if the current write will never be applied, so that the caller may report
      * the rejection. Blocks.

@@ -1,21 +1,18 @@
 package registry.server.dedup;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import java.util.List;
-import java.util.StringJoiner;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
-import registry.api.Session;
-import registry.api.TxnResult;
-import registry.api.json.Json;
+import registry.server.state.Deterministic;
+import registry.server.state.ResultType;
 
 /**
  * The result of a command, in the form in which it is kept for retries.
  *
- * @param type the {@link ApiException.Kind} of a rejection, or the simple class name of a result
+ * @param type the {@link ApiException.Kind} of a rejection, or the {@link ResultType#name} of a
+ *     result
  * @param value the error text or the result as text; null if only the outcome is kept
  */
+@Deterministic
 record StoredResult(Outcome outcome, String type, @Nullable String value) {
     /** The maximum length of a value. A larger result keeps only its outcome. */
     static final int MAX_VALUE_CHARS = 32 << 10;
@@ -33,56 +30,23 @@ record StoredResult(Outcome outcome, String type, @Nullable String value) {
         REJECTED
     }
 
-    /** A {@link TxnResult} whose rows have been read. */
-    private record Transaction(
-            @Nullable List<TxnResult.Row> results, @Nullable List<TxnResult.Failure> errors) {}
-
-    /** Returns the stored form of what a command returned, or of the error that rejected it. */
-    static StoredResult of(Object result) {
-        StoredResult stored =
-                switch (result) {
-                    case Boolean truth -> truth ? TRUE : FALSE;
-                    case ApiException rejection ->
-                            new StoredResult(
-                                    Outcome.REJECTED, rejection.kind().name(), rejection.text());
-                    case String _, Integer _, Long _ -> applied(result, result.toString());
-                    case Session session -> applied(result, json(session));
-                    case TxnResult txn ->
-                            new StoredResult(
-                                    txn.errors() == null ? Outcome.APPLIED : Outcome.ROLLED_BACK,
-                                    "TxnResult",
-                                    json(txn));
-                    default -> applied(result, null);
-                };
-        return stored.value != null && stored.value.length() > MAX_VALUE_CHARS
-                ? stored.outcomeOnly()
-                : stored;
-    }
-
-    private static StoredResult applied(Object result, @Nullable String value) {
-        return new StoredResult(Outcome.APPLIED, result.getClass().getSimpleName(), value);
-    }
-
-    private static String json(Object value) {
-        return new String(Json.write(value), UTF_8);
-    }
-
-    /**
-     * Returns null as soon as the rows exceed the limit, because a transaction can read large
-     * trees.
-     */
-    private static @Nullable String json(TxnResult txn) {
-        Iterable<TxnResult.Row> results = txn.results();
-        if (results == null) {
-            return json(new Transaction(null, txn.errors()));
+    /** Returns the stored form of a command's result. */
+    static <R> StoredResult of(R result, ResultType<R> type) {
+        if (result instanceof Boolean truth) {
+            return truth ? TRUE : FALSE;
         }
-        var rows = new StringJoiner(",", "{\"Results\":[", "]}");
-        for (TxnResult.Row row : results) {
-            if (rows.add(json(row)).length() > MAX_VALUE_CHARS) {
-                return null;
-            }
-        }
-        return rows.toString();
+        Outcome outcome = type.isRolledBack(result) ? Outcome.ROLLED_BACK : Outcome.APPLIED;
+        return bounded(outcome, type.name(), type.encode(result, MAX_VALUE_CHARS));
+    }
+
+    /** Returns the stored form of the error that rejected a command. */
+    static StoredResult of(ApiException rejection) {
+        return bounded(Outcome.REJECTED, rejection.kind().name(), rejection.text());
+    }
+
+    private static StoredResult bounded(Outcome outcome, String type, @Nullable String value) {
+        boolean fits = value != null && value.length() <= MAX_VALUE_CHARS;
+        return new StoredResult(outcome, type, fits ? value : null);
     }
 
     /** Returns this result without its value. A Boolean keeps its value, which is the outcome. */
@@ -101,29 +65,16 @@ record StoredResult(Outcome outcome, String type, @Nullable String value) {
      * @throws ApiException the original rejection, or {@code RESULT_LOST} if the command was
      *     applied and only that outcome was kept
      */
-    Object replay() {
-        if (outcome == Outcome.ROLLED_BACK && value == null) {
-            return TxnResult.failed(
-                    List.of(
-                            new TxnResult.Failure(
-                                    0,
-                                    "the transaction was rolled back; the details were too large to keep")));
-        }
-        if (outcome == Outcome.REJECTED || value == null) {
-            throw error();
-        }
-        byte[] json = value.getBytes(UTF_8);
-        return switch (type) {
-            case "Boolean" -> Boolean.valueOf(value);
-            case "Integer" -> Integer.valueOf(value);
-            case "Long" -> Long.valueOf(value);
-            case "Session" -> Json.read(json, Session.class);
-            case "TxnResult" -> {
-                Transaction txn = Json.read(json, Transaction.class);
-                yield new TxnResult(txn.results(), txn.errors());
+    <R> R replay(ResultType<R> expected) {
+        if (outcome != Outcome.REJECTED && type.equals(expected.name())) {
+            if (value != null) {
+                return expected.decode(value);
             }
-            default -> value;
-        };
+            if (outcome == Outcome.ROLLED_BACK) {
+                return expected.rollbackWithoutDetails();
+            }
+        }
+        throw error();
     }
 
     /** Returns the error that reports this outcome if no complete response can be built. */

@@ -2,63 +2,104 @@ package registry.server.fsm;
 
 import java.nio.ByteBuffer;
 import java.time.Instant;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
 import registry.api.json.Json;
+import registry.api.json.StrictJson;
 import registry.common.util.ByteArrays;
 import registry.rpc.RequestId;
 import registry.server.dedup.DedupOp;
+import registry.server.feature.CommandType;
 import registry.server.state.Op;
 
 /**
- * A command in the log: version (1 byte), type (1 byte), the leader's time in milliseconds (8
- * bytes) and wall clock (8), the op as JSON. An op that has its effect once is preceded by its
- * request: length of the client's name (1), the name, number (8), oldest (8), part (4), then the
- * type of the op itself (1).
+ * Encodes and decodes the commands in the Raft log.
+ *
+ * <p>A command consists of the format version (1 byte), the command code (1), the cluster time in
+ * milliseconds (8), the leader's wall clock in milliseconds (8), and the op as JSON. A {@link
+ * DedupOp} has the code {@link #DEDUP_CODE}, and its JSON is preceded by the length of the client
+ * ID (1), the client ID, the write number (8), the oldest pending number (8), the part (4), and the
+ * code of the wrapped op (1).
  */
 final class CommandCodec {
-    /** The version written, and the only one understood. */
-    static final byte VERSION = 1;
+    private static final byte VERSION = 1;
+    private static final byte DEDUP_CODE = 20;
+    private static final int HEADER_BYTES = 18;
 
-    private static final int HEADER = 18;
-    private static final int ONCE_HEADER = 22;
+    /** The size of a {@link DedupOp} envelope without the client ID. */
+    private static final int ENVELOPE_BYTES = 22;
+
+    private static final Map<Integer, CommandType<?>> BY_CODE = new HashMap<>();
+    private static final Map<Class<?>, CommandType<?>> BY_CLASS = new HashMap<>();
+
+    static {
+        for (CommandType<?> type : Features.commands()) {
+            if (type.code() == DEDUP_CODE
+                    || BY_CODE.put(type.code(), type) != null
+                    || BY_CLASS.put(type.opClass(), type) != null) {
+                throw new IllegalStateException("command code or class is already in use: " + type);
+            }
+        }
+    }
 
     private CommandCodec() {}
 
     /**
-     * @param time in milliseconds, see {@link registry.server.state.State#time}
+     * Returns the declaration of a command.
+     *
+     * @throws IllegalStateException if no feature declares the command
      */
-    static byte[] encode(Op op, long time, long wallMillis) {
-        Op own = op instanceof DedupOp once ? once.op() : op;
-        byte[] request =
-                op instanceof DedupOp once
-                        ? ByteArrays.of(
-                                once.id().client(),
-                                once.id().number(),
-                                once.id().oldest(),
-                                once.part(),
-                                CommandType.of(own).code())
-                        : ByteArrays.NONE;
-        return ByteArrays.of(
-                VERSION, CommandType.of(op).code(), time, wallMillis, request, Json.write(own));
+    @SuppressWarnings("unchecked") // A declaration has the result type of its op class.
+    static <R> CommandType<R> typeOf(Op<R> op) {
+        CommandType<?> type = BY_CLASS.get(op.getClass());
+        if (type == null) {
+            throw new IllegalStateException(
+                    op.getClass().getName() + " is not declared: add it to Feature.commands()");
+        }
+        return (CommandType<R>) type;
     }
 
-    /** Why this program cannot read the command; empty when it can. */
+    /**
+     * Encodes a command.
+     *
+     * @param time the {@linkplain registry.server.state.State#time cluster time} in milliseconds
+     */
+    static byte[] encode(Op<?> op, long time, long wallMillis) {
+        if (!(op instanceof DedupOp<?> dedup)) {
+            return ByteArrays.of(VERSION, code(op), time, wallMillis, Json.write(op));
+        }
+        RequestId id = dedup.id();
+        byte[] envelope =
+                ByteArrays.of(
+                        id.client(), id.number(), id.oldest(), dedup.part(), code(dedup.op()));
+        return ByteArrays.of(
+                VERSION, DEDUP_CODE, time, wallMillis, envelope, Json.write(dedup.op()));
+    }
+
+    private static byte code(Op<?> op) {
+        return (byte) typeOf(op).code();
+    }
+
+    /** Returns why this build cannot read a command's header, or an empty string if it can. */
     static String unreadable(byte[] command) {
-        if (command.length < HEADER) {
+        if (command.length < HEADER_BYTES) {
             return "it has " + command.length + " bytes";
         }
         if (command[0] != VERSION) {
             return "it has version " + command[0] + ", this program reads " + VERSION;
         }
-        byte type = command[1];
-        if (type == CommandType.ONCE.code()) {
-            int client = command.length == HEADER ? 0 : Byte.toUnsignedInt(command[HEADER]);
-            int inner = HEADER + ONCE_HEADER - 1 + client;
-            if (command.length <= inner) {
+        int code = command[1];
+        if (code == DEDUP_CODE) {
+            int clientBytes =
+                    command.length == HEADER_BYTES ? 0 : Byte.toUnsignedInt(command[HEADER_BYTES]);
+            int codePosition = HEADER_BYTES + ENVELOPE_BYTES - 1 + clientBytes;
+            if (command.length <= codePosition) {
                 return "it has " + command.length + " bytes";
             }
-            type = command[inner];
+            code = command[codePosition];
         }
-        return CommandType.of(type).isEmpty() ? "it has the unknown type " + type : "";
+        return BY_CODE.containsKey(code) ? "" : "it has the unknown type " + code;
     }
 
     static long time(byte[] command) {
@@ -70,21 +111,32 @@ final class CommandCodec {
     }
 
     /**
-     * @throws java.io.UncheckedIOException when the JSON is not the op's
+     * Decodes a command whose header is {@linkplain #unreadable readable}.
+     *
+     * @throws UnknownFieldException if the JSON has a field or an enum constant that this build
+     *     does not know
+     * @throws java.io.UncheckedIOException if the JSON is invalid in another way
      */
-    static Op op(byte[] command) {
-        CommandType type = CommandType.of(command[1]).orElseThrow();
-        if (type == CommandType.ONCE) {
-            return once(ByteBuffer.wrap(command, HEADER, command.length - HEADER));
+    static Op<?> op(byte[] command) {
+        var in = ByteBuffer.wrap(command, HEADER_BYTES, command.length - HEADER_BYTES);
+        if (command[1] != DEDUP_CODE) {
+            return readJson(in, typeOf(command[1]));
         }
-        return Json.read(command, HEADER, command.length - HEADER, type.op());
-    }
-
-    private static DedupOp once(ByteBuffer in) {
         var id = new RequestId(ByteArrays.text(in), in.getLong(), in.getLong());
         int part = in.getInt();
-        CommandType type = CommandType.of(in.get()).orElseThrow();
-        return new DedupOp(
-                id, part, Json.read(in.array(), in.position(), in.remaining(), type.op()));
+        return readWrapped(id, part, typeOf(in.get()), in);
+    }
+
+    private static CommandType<?> typeOf(int code) {
+        return Objects.requireNonNull(BY_CODE.get(code));
+    }
+
+    private static <R> DedupOp<R> readWrapped(
+            RequestId id, int part, CommandType<R> type, ByteBuffer in) {
+        return new DedupOp<>(id, part, readJson(in, type), type.resultType());
+    }
+
+    private static <R> Op<R> readJson(ByteBuffer in, CommandType<R> type) {
+        return StrictJson.read(in.array(), in.position(), in.remaining(), type.opClass());
     }
 }

@@ -11,20 +11,16 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
+import registry.api.json.UnknownFieldException;
 import registry.common.os.HeapMonitor;
-import registry.server.acl.AclTables;
-import registry.server.acl.ReplicatedAclTable;
-import registry.server.autopilot.AutopilotTable;
-import registry.server.catalog.CatalogTable;
-import registry.server.catalog.HealthHistoryTable;
-import registry.server.dedup.DedupTable;
+import registry.server.feature.TableSpec;
 import registry.server.kv.KvOp;
 import registry.server.kv.KvTable;
-import registry.server.preparedquery.QueryTable;
 import registry.server.raft.StateMachine;
-import registry.server.session.SessionTable;
-import registry.server.snapshot.RestoreTable;
+import registry.server.state.FeatureLevelException;
+import registry.server.state.FeatureLevels;
 import registry.server.state.Op;
+import registry.server.state.Schema;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
 import registry.server.state.StateStore;
@@ -32,34 +28,21 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * Applies commands one by one to the state. It uses neither a clock nor random numbers: the same
- * commands make the same state on every server.
+ * The Raft state machine. It applies commands in log order, without a clock or random numbers, so
+ * every server reaches the same state. It stops the server rather than skip a command or a field
+ * that it does not understand.
  *
- * <p>On the leader it also sets the time of new commands: the time of the state it took over, plus
- * what its monotonic clock has counted since.
+ * <p>On the leader it also provides the time for new commands: the time of the state at the start
+ * of the term, plus the elapsed time of the monotonic clock.
  */
 public final class Fsm implements StateMachine {
     private static final Logger log = LoggerFactory.getLogger(Fsm.class);
 
+    /** The tables of all features. */
     public static final List<TableDef<?>> TABLES =
-            List.of(
-                    CatalogTable.NODES,
-                    CatalogTable.INSTANCES,
-                    CatalogTable.CHECKS,
-                    HealthHistoryTable.CHANGES,
-                    KvTable.PAIRS,
-                    KvTable.TOMBSTONES,
-                    DedupTable.CLIENTS,
-                    AutopilotTable.CONFIG,
-                    QueryTable.QUERIES,
-                    KvTable.DELAYS,
-                    SessionTable.SESSIONS,
-                    AclTables.TOKENS,
-                    AclTables.POLICIES,
-                    AclTables.ROLES,
-                    AclTables.NODES,
-                    ReplicatedAclTable.COPIES,
-                    RestoreTable.PARTS);
+            Features.tables().stream().<TableDef<?>>map(TableSpec::table).toList();
+
+    private static final Schema SCHEMA = new Schema(TABLES, Features.SUPPORTED_LEVEL);
 
     private record Leadership(long term, long stateMillis, long sinceNanos) {}
 
@@ -79,8 +62,11 @@ public final class Fsm implements StateMachine {
     private volatile @Nullable Applied lastApplied;
 
     /**
-     * @param roleChanged called when this server becomes leader or stops being it; must not block
-     * @param stateReplaced called before the state of another history becomes visible
+     * Creates a state machine.
+     *
+     * @param roleChanged called when this server gains or loses leadership; must not block
+     * @param stateReplaced called before a snapshot replaces the state
+     * @param halt stops the process immediately with a message
      */
     public Fsm(
             StateStore store,
@@ -101,10 +87,7 @@ public final class Fsm implements StateMachine {
     public Object apply(long index, byte[] command) {
         String unreadable = CommandCodec.unreadable(command);
         if (!unreadable.isEmpty()) {
-            // Skipping it would make another state than on the servers that understand it.
-            String line = "command " + index + " cannot be read: " + unreadable;
-            halt.accept(line);
-            throw new IllegalStateException(line);
+            throw haltAtUnreadable(index, unreadable);
         }
         requireRoom();
         State before = store.current();
@@ -114,9 +97,17 @@ public final class Fsm implements StateMachine {
                         before.base() + index,
                         CommandCodec.time(command),
                         CommandCodec.wallClock(command),
-                        TABLES,
+                        SCHEMA,
                         CascadingDeletes::follow);
-        Object result = result(tx, command);
+        Object result;
+        try {
+            result = result(tx, command);
+        } catch (UnknownFieldException e) {
+            throw haltAtUnreadable(index, String.valueOf(e.getMessage()));
+        }
+        if (tx.featureLevel() > Features.SUPPORTED_LEVEL) {
+            throw haltAsTooOld(tx.featureLevel());
+        }
 
         store.commit(tx);
         if (leadership != null) {
@@ -131,12 +122,21 @@ public final class Fsm implements StateMachine {
     }
 
     /**
-     * The state after an op of another history than this log's; {@code before} when it is refused.
+     * Applies an imported command outside the Raft log.
      *
-     * @param time of the op, in milliseconds, see {@link State#time}
+     * @param time the {@link State#time} of the command in milliseconds
+     * @return the new state, or {@code before} if the command is rejected
      */
-    public static State after(State before, long index, long time, Op op) {
-        var tx = new Tx(before, index, time, null, TABLES, CascadingDeletes::follow);
+    public static State after(State before, long index, long time, Op<?> op) {
+        // An import may use any feature level. Its level is computed from the final rows.
+        var tx =
+                new Tx(
+                        before.withFeatureLevel(Features.SUPPORTED_LEVEL),
+                        index,
+                        time,
+                        null,
+                        SCHEMA,
+                        CascadingDeletes::follow);
         try {
             op.apply(tx);
             tx.settle();
@@ -154,12 +154,40 @@ public final class Fsm implements StateMachine {
         } catch (ApiException refusal) {
             tx.undo();
             return refusal;
+        } catch (UnknownFieldException e) {
+            throw e;
         } catch (RuntimeException e) {
             tx.undo();
-            // A bug, but the same one on every server: the state stays unchanged everywhere.
+            // This is a bug, but it occurs on every server, so all states remain equal.
             log.error("command failed: index={}", tx.index(), e);
             return new ApiException(ApiException.Kind.INTERNAL, e.toString(), e);
         }
+    }
+
+    /**
+     * Stops the server, because skipping the command would make its state differ from the others.
+     */
+    private IllegalStateException haltAtUnreadable(long index, String reason) {
+        return halt("command " + index + " cannot be read: " + reason);
+    }
+
+    private IllegalStateException haltAsTooOld(int requiredLevel) {
+        return halt(FeatureLevels.tooOldMessage(requiredLevel, Features.SUPPORTED_LEVEL));
+    }
+
+    private IllegalStateException halt(String message) {
+        halt.accept(message);
+        return new IllegalStateException(message);
+    }
+
+    @Override
+    public int supportedFeatureLevel() {
+        return Features.SUPPORTED_LEVEL;
+    }
+
+    @Override
+    public int requiredFeatureLevel() {
+        return store.current().featureLevel();
     }
 
     @Override
@@ -168,7 +196,9 @@ public final class Fsm implements StateMachine {
         return out -> codec.write(kept, out);
     }
 
-    /** The JVM would end the process without a word of what to do. */
+    /**
+     * Fails before the JVM runs out of memory, so that the operator gets advice on the heap size.
+     */
     private void requireRoom() {
         if (heap.checkExceeds(heap.max() / 16 * 15)) {
             throw new OutOfMemoryError("the data needs more than the heap");
@@ -178,7 +208,7 @@ public final class Fsm implements StateMachine {
     @Override
     public void load(InputStream in) throws IOException {
         if (heap.checkExceeds(heap.max() / 16 * 7)) {
-            // There is no room for both. Nothing is answered from a state without an index.
+            // The heap cannot hold both states. Queries are not served from the empty state.
             stateReplaced.run();
             store.forget();
         }
@@ -190,7 +220,12 @@ public final class Fsm implements StateMachine {
                         return super.read(into, from, length);
                     }
                 };
-        State state = codec.read(watched);
+        State state;
+        try {
+            state = codec.read(watched, Features.SUPPORTED_LEVEL);
+        } catch (FeatureLevelException e) {
+            throw haltAsTooOld(e.requiredLevel());
+        }
         stateReplaced.run();
         store.replace(state);
     }
@@ -210,20 +245,20 @@ public final class Fsm implements StateMachine {
     }
 
     /** Returns the op that starts the pending lock-delays, if this server leads and has any. */
-    Optional<Op> startLockDelays() {
+    Optional<Op<?>> startLockDelays() {
         Applied applied = lastApplied;
         return applied != null && KvTable.hasPendingDelays(store.current())
                 ? Optional.of(new KvOp.StartLockDelays(applied.index(), applied.time()))
                 : Optional.empty();
     }
 
-    /** The term this server leads in; 0 while it does not lead. */
+    /** Returns the term in which this server is the leader, or 0 if it is not the leader. */
     public long leadingTerm() {
         Leadership now = leadership;
         return now == null ? 0 : now.term;
     }
 
-    /** The time for a new command, in milliseconds, see {@link State#time}. */
+    /** Returns the {@link State#time} for a new command in milliseconds. */
     public long time() {
         Leadership now = leadership;
         return now == null

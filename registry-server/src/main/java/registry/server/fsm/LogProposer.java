@@ -12,24 +12,34 @@ import registry.server.rpc.Proposer;
 import registry.server.state.Op;
 
 /**
- * Encodes ops with the leader's time, and waits for what the log makes of them.
+ * Appends commands to the Raft log without any admission check, and waits for their results.
  *
- * @param fsm sets the time of the commands
- * @param wallMillis the wall clock, which commands tell to people only
+ * @param fsm provides the cluster time of the commands
+ * @param wallMillis the wall clock, which commands record only for display
  */
 public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
         implements Proposer {
     private static final WriteTimeout TIMEOUT = new WriteTimeout(Duration.ofSeconds(30));
 
     @Override
-    public Object propose(Op wanted) {
+    @SuppressWarnings("unchecked") // The state machine returns the result of the op.
+    public <R> R propose(Op<R> op) {
+        return (R) submit(DedupOp.wrap(op, CommandCodec.typeOf(op).resultType()));
+    }
+
+    /** Proposes a command that is not part of the write that the current thread handles. */
+    public void proposeOutsideWrite(Op<?> op) {
+        submit(op);
+    }
+
+    private Object submit(Op<?> command) {
         // Only a later command can observe a lock-delay, so it is enough to start it just before
         // the next one. If this proposal fails, the delay stays pending and the key stays blocked.
         fsm.startLockDelays().ifPresent(this::append);
-        return await(append(DedupOp.wrap(wanted)));
+        return await(append(command));
     }
 
-    private CompletableFuture<Object> append(Op op) {
+    private CompletableFuture<Object> append(Op<?> op) {
         return consensus.propose(CommandCodec.encode(op, fsm.time(), wallMillis.getAsLong()));
     }
 

@@ -10,9 +10,11 @@ import registry.api.KvPair;
 import registry.api.KvWrite;
 import registry.api.Session;
 import registry.server.session.SessionTable;
+import registry.server.state.Deterministic;
 import registry.server.state.Tx;
 
 /** How one command changes pairs, locks and tombstones, and their indexes. */
+@Deterministic
 public record KvChanges(Tx tx) {
     private static final long MAX_DELAY_MILLIS = 60_000;
     private static final long NANOS_PER_MILLI = 1_000_000;

@@ -4,11 +4,13 @@ import java.util.Collection;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import registry.api.KvPair;
+import registry.server.state.Deterministic;
 import registry.server.state.Keys;
 import registry.server.state.StateView;
 import registry.server.state.TableDef;
 
 /** Pairs and the tombstones of deleted ones: their tables, and what is read of them. */
+@Deterministic
 public final class KvTable {
     /** Index of the newest deletion whose tombstone was removed. No prefix reports a lower one. */
     static final String REAPED = "tombstones-reaped";

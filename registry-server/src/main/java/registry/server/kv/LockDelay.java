@@ -1,5 +1,7 @@
 package registry.server.kv;
 
+import registry.server.state.Deterministic;
+
 /**
  * The period during which no session can acquire a key after its holder's session was invalidated.
  * It gives the previous holder time to notice the loss of the lock.
@@ -12,6 +14,7 @@ package registry.server.kv;
  *     while the delay is pending
  * @param pendingIndex the index of the release while the delay is pending, otherwise 0
  */
+@Deterministic
 record LockDelay(String key, long until, long durationMillis, long pendingIndex) {
     boolean isPending() {
         return pendingIndex != 0;

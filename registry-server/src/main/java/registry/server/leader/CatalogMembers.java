@@ -40,7 +40,7 @@ import registry.server.state.StateView;
  * real member time to refute a forged record. Only the leader's thread calls {@link #all}.
  */
 public final class CatalogMembers implements MembershipView {
-    static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(3);
+    public static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(3);
 
     private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(1);
     private static final Logger log = LoggerFactory.getLogger(CatalogMembers.class);

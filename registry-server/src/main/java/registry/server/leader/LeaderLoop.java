@@ -5,24 +5,17 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
+import registry.server.feature.LeaderTask;
 
 /**
  * The one thread that does a leader's duties, while this server leads: each when something has
  * changed and at its interval.
  */
 public final class LeaderLoop implements AutoCloseable {
-    /**
-     * Something only the leader does.
-     *
-     * @param run gets the term and returns the longest time until its next run. The loop's thread
-     *     calls it also when something may have changed, or a new term has begun; may block
-     */
-    public record LeaderTask(String name, LongFunction<Duration> run) {}
 
     private static final Logger log = LoggerFactory.getLogger(LeaderLoop.class);
     private static final Duration RETRY = Duration.ofSeconds(1);

@@ -5,18 +5,16 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
-import registry.api.KvPair;
 import registry.api.json.Json;
 import registry.common.os.HeapMonitor;
-import registry.server.acl.AclTables;
-import registry.server.catalog.CatalogTable;
-import registry.server.kv.KvTable;
-import registry.server.preparedquery.QueryTable;
+import registry.server.feature.MemoryAccounting;
+import registry.server.feature.TableSpec;
 import registry.server.raft.Consensus;
 import registry.server.rpc.Proposer;
-import registry.server.session.SessionRow;
 import registry.server.snapshot.RestoreOp;
 import registry.server.snapshot.RestoreTable;
 import registry.server.state.Op;
@@ -26,36 +24,31 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * Refuses, on the leader, what makes the state grow while three quarters of the heap of a voter are
- * in use. All else passes: results of checks, renewals, deregistrations, deletes. Keys may not grow
- * from five eighths on: the eighth between is for registrations.
+ * Rejects, on the leader, commands that would exhaust the heap of a server. Each table declares its
+ * {@link MemoryAccounting}.
+ *
+ * <ol>
+ *   <li>When the smallest heap is five eighths full, application data (keys and sessions) may grow
+ *       only within a small allowance. The next eighth is reserved for the catalog.
+ *   <li>When a heap is three quarters full, limited tables get no new rows, and their existing rows
+ *       may grow only within a second allowance.
+ * </ol>
+ *
+ * <p>Check results, renewals, deregistrations and deletes therefore keep working. A command is
+ * measured by a dry run, which happens only above the first threshold.
  */
 public final class MemoryAdmissionControl implements Proposer {
+
     /**
-     * What a server reports to the others: the largest size of its heap in MB; {@link #FULL}
-     * follows while it has no room for more data.
+     * The metadata key under which a server reports its maximum heap size in MB. The value ends
+     * with {@link #FULL} while the heap is three quarters full.
      */
     public static final String FACT = "heap";
 
     private static final String FULL = " full";
 
-    private static final int ROW_BYTES = 500;
-
-    /** An application that takes over from another writes less. */
-    private static final int SMALL_BYTES = 2 * ROW_BYTES;
-
-    /** These get no new rows. */
-    private static final List<TableDef<?>> ROWS =
-            List.of(
-                    CatalogTable.NODES,
-                    CatalogTable.INSTANCES,
-                    CatalogTable.CHECKS,
-                    KvTable.PAIRS,
-                    QueryTable.QUERIES,
-                    AclTables.TOKENS,
-                    AclTables.POLICIES,
-                    AclTables.ROLES,
-                    RestoreTable.PARTS);
+    /** The largest growth that counts as small. Acquiring a lock writes less than this. */
+    private static final int SMALL_BYTES = 2 * MemoryAccounting.ROW_OVERHEAD_BYTES;
 
     private record Heap(String node, long max, boolean full) {}
 
@@ -63,6 +56,7 @@ public final class MemoryAdmissionControl implements Proposer {
     private final StateStore store;
     private final Consensus consensus;
 
+    private final Map<TableDef<?>, MemoryAccounting<?>> accounting = new HashMap<>();
     private final HeapMonitor own;
 
     @GuardedBy("this")
@@ -71,10 +65,7 @@ public final class MemoryAdmissionControl implements Proposer {
     @GuardedBy("this")
     private Map<String, Map<String, String>> reportedFacts = new HashMap<>();
 
-    /**
-     * Bytes by which keys and sessions have grown since there is no room for them. Applications
-     * take over from each other with these, so that they may grow a little.
-     */
+    /** The bytes by which application data has grown since the heap became five eighths full. */
     @GuardedBy("this")
     private long grown;
 
@@ -83,7 +74,12 @@ public final class MemoryAdmissionControl implements Proposer {
     private long updatedBytes;
 
     public MemoryAdmissionControl(
-            Proposer log, StateStore store, Consensus consensus, HeapMonitor own) {
+            Proposer log,
+            StateStore store,
+            Consensus consensus,
+            HeapMonitor own,
+            List<TableSpec<?>> tables) {
+        tables.forEach(spec -> accounting.put(spec.table(), spec.memory()));
         this.log = log;
         this.store = store;
         this.consensus = consensus;
@@ -98,14 +94,14 @@ public final class MemoryAdmissionControl implements Proposer {
     }
 
     @Override
-    public Object propose(Op op) {
+    public <R> R propose(Op<R> op) {
         if (consensus.isReadyLeader()) {
             refuseWithoutRoom(op);
         }
         return log.propose(op);
     }
 
-    private synchronized void refuseWithoutRoom(Op op) {
+    private synchronized void refuseWithoutRoom(Op<?> op) {
         if (reportedFacts != consensus.reportedFacts()) {
             reportedFacts = consensus.reportedFacts();
             smallest = smallest();
@@ -118,9 +114,9 @@ public final class MemoryAdmissionControl implements Proposer {
     }
 
     @GuardedBy("this")
-    private boolean isTooMuch(Op op, Heap heap) {
+    private boolean isTooMuch(Op<?> op, Heap heap) {
         if (op instanceof RestoreOp.Commit restore) {
-            // The old state and the archive stay until it is done.
+            // The old state and the archive stay in memory until the restore is complete.
             long needed = RestoreTable.heapBytes(store.current(), restore.restore());
             return own.checkExceeds(heap.max / 16 * 15 - needed);
         }
@@ -139,10 +135,10 @@ public final class MemoryAdmissionControl implements Proposer {
         }
         State after = tx.after();
         long more =
-                tx.placed().stream().mapToLong(change -> longer(before, change)).sum()
-                        - tx.deletions().stream().mapToLong(change -> length(change.row())).sum();
+                tx.placed().stream().mapToLong(change -> applicationGrowth(before, change)).sum()
+                        - tx.deletions().stream().mapToLong(this::applicationBytes).sum();
         if (more > 0 && grown + more > heap.max / (more > SMALL_BYTES ? 32 : 16)
-                || full && ROWS.stream().anyMatch(def -> size(after, def) > size(before, def))) {
+                || full && addsLimitedRows(before, after)) {
             return true;
         }
         long updated = full ? growthOfOtherRows(before, tx) : 0;
@@ -155,10 +151,12 @@ public final class MemoryAdmissionControl implements Proposer {
         return false;
     }
 
-    /** Returns by how many bytes a command enlarges catalog, query and ACL rows. */
-    private static long growthOfOtherRows(State before, Tx tx) {
+    /** Returns by how many bytes a command enlarges limited rows other than application data. */
+    private long growthOfOtherRows(State before, Tx tx) {
         return tx.placed().stream()
-                .filter(change -> change.table() != KvTable.PAIRS && ROWS.contains(change.table()))
+                .filter(change ->
+                        accountingOf(change.table()).rejectsNewRowsWhenFull()
+                                && accountingOf(change.table()).rowBytes() == null)
                 .mapToLong(change ->
                         Json.write(change.row()).length
                                 - Json.write(replaced(before, change)).length)
@@ -173,23 +171,34 @@ public final class MemoryAdmissionControl implements Proposer {
         return state.table(def).rows().size();
     }
 
-    private static <R> long longer(State before, Tx.Change<R> change) {
-        return length(change.row()) - length(replaced(before, change));
+    private boolean addsLimitedRows(State before, State after) {
+        return accounting.keySet().stream()
+                .anyMatch(table ->
+                        accountingOf(table).rejectsNewRowsWhenFull()
+                                && size(after, table) > size(before, table));
     }
 
-    /** Roughly, in bytes; 0 for what is neither a key nor a session. */
-    private static long length(@Nullable Object row) {
-        return switch (row) {
-            case KvPair pair ->
-                    ROW_BYTES
-                            + pair.key().length()
-                            + (pair.value() == null ? 0 : pair.value().length);
-            case SessionRow live -> Math.max(ROW_BYTES, Json.write(live).length);
-            case null, default -> 0;
-        };
+    /** Returns by how many bytes a written row enlarges the application data. */
+    private <R> long applicationGrowth(State before, Tx.Change<R> change) {
+        R replaced = replaced(before, change);
+        return applicationBytes(change)
+                - (replaced == null
+                        ? 0
+                        : applicationBytes(new Tx.Change<>(change.table(), replaced)));
     }
 
-    /** The smallest heap of a server, or a full one. */
+    /** Estimates the memory of a row. Returns 0 if its table does not hold application data. */
+    private <R> long applicationBytes(Tx.Change<R> change) {
+        ToLongFunction<R> rowBytes = accountingOf(change.table()).rowBytes();
+        return rowBytes == null ? 0 : rowBytes.applyAsLong(change.row());
+    }
+
+    @SuppressWarnings("unchecked") // A TableSpec pairs a table with the accounting of its row type.
+    private <R> MemoryAccounting<R> accountingOf(TableDef<R> table) {
+        return (MemoryAccounting<R>) Objects.requireNonNull(accounting.get(table), table.name());
+    }
+
+    /** Returns a full heap if any server has one, and otherwise the smallest heap. */
     @GuardedBy("this")
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     private Heap smallest() {

@@ -30,7 +30,7 @@ public record RepeatedTagsLimit(Proposer next, StateStore store) implements Prop
     private static final int TAG_OVERHEAD = 3;
 
     @Override
-    public Object propose(Op op) {
+    public <R> R propose(Op<R> op) {
         if (op instanceof CatalogOp.Register
                 || op instanceof TxnOp txn
                         && txn.txn().ops().stream()
@@ -40,7 +40,7 @@ public record RepeatedTagsLimit(Proposer next, StateStore store) implements Prop
         return next.propose(op);
     }
 
-    private static void check(Op op, State before) {
+    private static void check(Op<?> op, State before) {
         var trial = new Tx(before, before.index() + 1, before.time());
         try {
             op.apply(trial);

@@ -9,7 +9,7 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /** What changes prepared queries. Each one's result is the query's id. */
-public sealed interface QueryOp extends Op {
+public sealed interface QueryOp extends Op<String> {
     /** Adds a query. One whose ID exists already was sent twice. */
     record Create(PreparedQuery query) implements QueryOp {
         @Override

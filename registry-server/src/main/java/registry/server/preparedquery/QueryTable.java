@@ -4,6 +4,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.PreparedQuery;
+import registry.server.state.Deterministic;
 import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.StateView;
@@ -11,6 +12,7 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /** Prepared queries: their table, and how a name finds one. */
+@Deterministic
 public final class QueryTable {
 
     /** Longer names match no template, which bounds the size of the result. */

@@ -17,11 +17,13 @@ import registry.api.PreparedQuery;
 import registry.api.PreparedQuery.ServiceQuery;
 import registry.api.json.Json;
 import registry.rpc.filter.BoundedRegex;
+import registry.server.state.Deterministic;
 
 /**
  * A query that is filled in from the name it is asked under. Whatever a template may hold, filling
  * it in takes linear time and makes at most {@link #MAX_PLACES} copies of the name.
  */
+@Deterministic
 record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
     private static final String REFUSED = "failed compiling template: ";
     private static final int MAX_PLACES = 256;

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import registry.server.state.Deterministic;
 
 /**
  * What the variables in a template's texts stand for: <code>${name.full}</code>, <code>
@@ -13,6 +14,7 @@ import java.util.regex.Pattern;
  *
  * @param groups of the template's expression; the first one is the whole match
  */
+@Deterministic
 record TemplateInterpolator(String full, String prefix, String suffix, List<String> groups) {
     private static final Pattern VARIABLE = Pattern.compile("\\$\\$\\{|\\$\\{([^}]*)(\\}?)");
     private static final Pattern MATCH = Pattern.compile("match\\(\\s*(-?[0-9]{1,9})\\s*\\)");

@@ -3,6 +3,7 @@ package registry.server.raft;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import registry.server.state.FeatureLevels;
 
 /**
  * The state machine behind {@link Consensus}. One thread calls {@link #apply}, {@link #applied},
@@ -40,4 +41,14 @@ public interface StateMachine {
     void leading(long term);
 
     void following();
+
+    /** Returns the highest feature level that this state machine can apply. */
+    default int supportedFeatureLevel() {
+        return FeatureLevels.BASE;
+    }
+
+    /** Returns the feature level that the current state requires. May be called by any thread. */
+    default int requiredFeatureLevel() {
+        return FeatureLevels.BASE;
+    }
 }

@@ -85,10 +85,7 @@ public final class FieldLimits {
 
     /** Returns a proposer that checks each command before it passes the command to {@code next}. */
     public static Proposer enforcedOn(Proposer next) {
-        return op -> {
-            check((Record) op);
-            return next.propose(op);
-        };
+        return next.checkedBy(op -> check((Record) op));
     }
 
     /**

@@ -1,14 +1,26 @@
 package registry.server.rpc;
 
+import java.util.function.Consumer;
 import registry.server.state.Op;
 
-/** Takes a command to the log and waits for its result. */
+/** Appends commands to the Raft log and waits for their results. */
 public interface Proposer {
     /**
-     * Blocks until the command is durable on a quorum and applied here.
+     * Blocks until the command is durable on a quorum and has been applied on this server.
      *
-     * @return what {@link Op#apply} returned
-     * @throws registry.api.ApiException the refusal, or why the command could not be proposed
+     * @return the result of {@link Op#apply}
+     * @throws registry.api.ApiException if the command was rejected or could not be proposed
      */
-    Object propose(Op op);
+    <R> R propose(Op<R> op);
+
+    /** Returns a proposer that first passes each command to a check, which throws to reject it. */
+    default Proposer checkedBy(Consumer<Op<?>> check) {
+        return new Proposer() {
+            @Override
+            public <R> R propose(Op<R> op) {
+                check.accept(op);
+                return Proposer.this.propose(op);
+            }
+        };
+    }
 }

@@ -87,7 +87,7 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         }
         long grace = ttl(session.ttl()).toMillis() * GRACE_TTLS;
         var create = new SessionOp.Create(session, grace);
-        String id = (String) timers.renewing(session.id(), () -> proposer.propose(create));
+        String id = timers.renewing(session.id(), () -> proposer.propose(create));
         // A retried request returns the session of its first attempt, which has a different ID.
         return timers.renewing(id, () -> ApiResponse.json(request, Map.of("ID", id)));
     }
@@ -170,7 +170,7 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     }
 
     /** Whoever may write no session can only name one that is not there: not through the log. */
-    private Object change(State state, Authorizer caller, SessionOp op) {
+    private <R> R change(State state, Authorizer caller, SessionOp<R> op) {
         CompiledPolicy rules = caller.rules();
         return rules.isOnlyWarning() || rules.grantSomeBelow(Permission.write(Resource.SESSION, ""))
                 ? proposer.propose(op)

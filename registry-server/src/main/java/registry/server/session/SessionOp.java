@@ -9,13 +9,13 @@ import registry.server.state.Op;
 import registry.server.state.Tx;
 
 /** What changes sessions. What they held is let go by the state machine in the same command. */
-public sealed interface SessionOp extends Op {
+public sealed interface SessionOp<R> extends Op<R> {
     /**
      * Creates a session; the result is its ID.
      *
      * @param graceMillis lifetime without a renewal; 0 is unlimited
      */
-    record Create(Session session, long graceMillis) implements SessionOp {
+    record Create(Session session, long graceMillis) implements SessionOp<String> {
         @Override
         public String apply(Tx tx) {
             if (CatalogTable.node(tx, session.node()) == null) {
@@ -45,7 +45,7 @@ public sealed interface SessionOp extends Op {
     }
 
     /** Ends a session; an unknown one has ended already. */
-    record Destroy(String id) implements SessionOp {
+    record Destroy(String id) implements SessionOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
             SessionRow live = tx.get(SessionTable.SESSIONS, id);
@@ -60,7 +60,7 @@ public sealed interface SessionOp extends Op {
      * Gives a session its full time again; its result is the session. No index changes and no query
      * wakes.
      */
-    record Renew(String id) implements SessionOp {
+    record Renew(String id) implements SessionOp<Session> {
         @Override
         public Session apply(Tx tx) {
             SessionRow live = tx.get(SessionTable.SESSIONS, id);
@@ -77,7 +77,7 @@ public sealed interface SessionOp extends Op {
     }
 
     /** Ends those of the sessions whose TTL has passed; the result is their number. */
-    record Expire(List<String> ids) implements SessionOp {
+    record Expire(List<String> ids) implements SessionOp<Integer> {
         @Override
         public Integer apply(Tx tx) {
             int ended = 0;
@@ -96,7 +96,7 @@ public sealed interface SessionOp extends Op {
      * Restarts the TTL of every session: a new leader does not know which renewals failed to reach
      * the old one. The result is the number of sessions with a TTL.
      */
-    record ResetTtls(long term) implements SessionOp {
+    record ResetTtls(long term) implements SessionOp<Integer> {
         @Override
         public Integer apply(Tx tx) {
             List<SessionRow> limited =

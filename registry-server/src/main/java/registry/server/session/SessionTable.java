@@ -4,11 +4,13 @@ import java.util.List;
 import java.util.stream.Stream;
 import registry.api.HealthCheck;
 import registry.api.Session;
+import registry.server.state.Deterministic;
 import registry.server.state.Keys;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /** Sessions: their table, and how a command begins, renews and ends them. */
+@Deterministic
 public final class SessionTable {
     static final TableDef.SecondaryIndex<SessionRow> BY_NODE =
             new TableDef.SecondaryIndex<>(live -> Keys.fold(live.session().node()));

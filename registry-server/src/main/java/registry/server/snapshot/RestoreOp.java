@@ -8,7 +8,7 @@ import registry.server.state.Op;
 import registry.server.state.Tx;
 
 /** How an archive becomes the state. */
-public sealed interface RestoreOp extends Op {
+public sealed interface RestoreOp extends Op<Boolean> {
     /** The next piece of an archive; again is the same. */
     record Stage(String restore, int part, byte[] bytes) implements RestoreOp {
         public Stage {

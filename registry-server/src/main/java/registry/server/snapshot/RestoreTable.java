@@ -7,6 +7,7 @@ import java.io.SequenceInputStream;
 import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import registry.server.state.Deterministic;
 import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
@@ -16,6 +17,7 @@ import registry.server.state.Tx;
  * takes the place of the state in a single command. Until then nothing has changed; after it
  * nothing of the old is left.
  */
+@Deterministic
 public final class RestoreTable {
     /** The pieces that have come so far. No user's snapshot holds them. */
     public static final TableDef<RestoreChunk> PARTS =

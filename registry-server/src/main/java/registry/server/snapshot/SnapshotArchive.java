@@ -20,6 +20,7 @@ import java.util.zip.ZipException;
 import org.apache.commons.io.function.IOBiFunction;
 import registry.api.json.Json;
 import registry.common.util.Sha256;
+import registry.server.state.Deterministic;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
 import registry.server.state.TableDef;
@@ -33,6 +34,7 @@ import registry.server.state.Tx;
  * <p>Times in it are relative to the time of its own state, which is included. So the remaining
  * time of a deadline is known wherever the archive is restored.
  */
+@Deterministic
 public final class SnapshotArchive {
     /** The version written, and the only one understood. */
     public static final int VERSION = 1;

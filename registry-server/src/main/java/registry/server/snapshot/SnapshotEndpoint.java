@@ -82,7 +82,7 @@ public record SnapshotEndpoint(
     }
 
     /** Takes a step of a restore to the log. A restore that begins ends any other. */
-    private Object take(State state, RestoreOp step) {
+    private boolean take(State state, RestoreOp step) {
         RestoreChunk other = RestoreTable.last(state);
         if (step instanceof RestoreOp.Stage(String restore, int part, _)
                 && part == 0

@@ -1,12 +1,25 @@
 package registry.server.state;
 
-/** One kind of command, as a record of what it needs. Each feature seals its own. */
-public interface Op {
+/**
+ * A command that changes the replicated state. Commands in the Raft log are records, encoded as
+ * JSON, and each one is declared by its feature.
+ *
+ * @param <R> the type of the result
+ */
+public interface Op<R> {
     /**
-     * Changes the state. Uses no clock but {@link Tx#time()} and no random numbers.
+     * Applies this command. The outcome must be the same on every server, so an implementation uses
+     * no random numbers and no clock other than {@link Tx#time()}.
      *
-     * @throws registry.api.ApiException a refusal: the changes in {@code tx} are dropped, the
-     *     exception is the result
+     * @throws registry.api.ApiException to reject the command, which discards its changes
      */
-    Object apply(Tx tx);
+    R apply(Tx tx);
+
+    /**
+     * Returns the feature level that this command needs for reasons that neither its declaration
+     * nor its annotated fields show, such as the content of a snapshot.
+     */
+    default int featureLevelIn(StateView state) {
+        return FeatureLevels.BASE;
+    }
 }

@@ -19,12 +19,12 @@ import registry.api.HealthCheck;
 import registry.api.json.Json;
 
 /**
- * Writes a state as a stream of bytes and reads it: version, base, index, time; then each table
- * that has rows; then the indexes. The caller adds a checksum.
+ * Encodes a state as a stream: a magic number, the required feature level, the base, the index and
+ * the time, then every table that has rows, then the indexes. The caller adds a checksum.
  */
 public final class StateCodec {
     private static final int MAGIC = 0x52475354; // RGST
-    private static final int VERSION = 1;
+
     private static final int MAX_ROW_BYTES = 64 << 20;
 
     private final List<TableDef<?>> tables;
@@ -37,11 +37,11 @@ public final class StateCodec {
     public void write(State state, OutputStream stream) throws IOException {
         var out = new DataOutputStream(new BufferedOutputStream(stream, 1 << 16));
         out.writeInt(MAGIC);
-        out.writeInt(VERSION);
+        out.writeInt(state.featureLevel());
         out.writeLong(state.base());
         out.writeLong(state.index());
         out.writeLong(state.time());
-        // Programs that do not know a table read the snapshot as long as nobody uses it.
+        // An empty table is omitted, so that older builds can read the snapshot until it is used.
         List<TableDef<?>> used =
                 tables.stream().filter(def -> !state.table(def).rows().isEmpty()).toList();
         out.writeInt(used.size());
@@ -72,14 +72,27 @@ public final class StateCodec {
     }
 
     /**
-     * Reads what {@link #write} wrote, and nothing behind it.
+     * Reads a state that {@link #write} wrote, and no bytes after it. Fields that this build does
+     * not know are ignored.
      *
-     * @param stream buffered
-     * @throws IOException when it is something else, or of a newer version
+     * @param stream a buffered stream
+     * @throws IOException if the data is invalid or contains an unknown table
      */
     public State read(InputStream stream) throws IOException {
+        return read(stream, Integer.MAX_VALUE);
+    }
+
+    /**
+     * Reads a state like {@link #read(InputStream)}, unless it requires too high a feature level.
+     *
+     * @throws FeatureLevelException if the state requires more than {@code maxFeatureLevel}
+     */
+    public State read(InputStream stream, int maxFeatureLevel) throws IOException {
         var in = new DataInputStream(stream);
-        readHead(in);
+        int featureLevel = readFeatureLevel(in);
+        if (featureLevel > maxFeatureLevel) {
+            throw new FeatureLevelException(featureLevel, maxFeatureLevel);
+        }
         long base = in.readLong();
         long index = in.readLong();
         long time = in.readLong();
@@ -98,7 +111,12 @@ public final class StateCodec {
             indexes.put(new String(readBytes(in), StandardCharsets.UTF_8), in.readLong());
         }
         return new State(
-                base, index, time, HashTreePMap.from(read), TreePMap.fromSortedMap(indexes));
+                base,
+                index,
+                time,
+                featureLevel,
+                HashTreePMap.from(read),
+                TreePMap.fromSortedMap(indexes));
     }
 
     private static <R> Table<R> readTable(TableDef<R> def, DataInputStream in) throws IOException {
@@ -141,7 +159,7 @@ public final class StateCodec {
      */
     public static List<Size> sizes(InputStream stream) throws IOException {
         var in = new DataInputStream(stream);
-        readHead(in);
+        readFeatureLevel(in);
         in.readNBytes(3 * Long.BYTES);
         var sizes = new ArrayList<Size>();
         for (int left = in.readInt(); left > 0; left--) {
@@ -164,15 +182,16 @@ public final class StateCodec {
         return bytes;
     }
 
-    private static void readHead(DataInputStream in) throws IOException {
+    /** Reads the beginning of a state and returns the feature level that the state requires. */
+    public static int readFeatureLevel(DataInputStream in) throws IOException {
         if (in.readInt() != MAGIC) {
             throw new IOException("this is not a snapshot of the state");
         }
-        int version = in.readInt();
-        if (version != VERSION) {
-            throw new IOException(
-                    "the snapshot has version " + version + ", this program reads " + VERSION);
+        int featureLevel = in.readInt();
+        if (featureLevel < FeatureLevels.BASE) {
+            throw new IOException("the snapshot has the invalid feature level " + featureLevel);
         }
+        return featureLevel;
     }
 
     private static byte[] readBytes(DataInputStream in) throws IOException {

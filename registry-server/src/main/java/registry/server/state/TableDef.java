@@ -6,15 +6,17 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a table is: how its rows are keyed, ordered and grouped. Compared by identity; features keep
- * theirs in constants.
+ * The definition of a table: how its rows are keyed, ordered and indexed. Definitions are constants
+ * and are compared by identity. A feature must declare a table before a command can write to it.
  *
- * @param name its name in snapshots
- * @param type of its rows, which snapshots contain as JSON
- * @param order of its primary keys
- * @param carrier null for a table that belongs to this cluster: snapshots for users do not contain
- *     it, and restores leave it
- * @param scopes have an index after every restore
+ * @param name the table's name in snapshots
+ * @param type the type of the rows, which snapshots contain as JSON
+ * @param order the order of the primary keys
+ * @param key returns a row's primary key
+ * @param carrier null for a table that is local to this cluster: snapshot archives omit it, and a
+ *     restore leaves it unchanged
+ * @param scopes the index scopes that a restore always advances
+ * @param featureLevel the {@linkplain FeatureLevels feature level} that introduced the table
  */
 public record TableDef<R>(
         String name,
@@ -23,51 +25,62 @@ public record TableDef<R>(
         Function<R, String> key,
         List<SecondaryIndex<R>> groupings,
         @Nullable RestoreMapper<R> carrier,
-        List<String> scopes) {
+        List<String> scopes,
+        int featureLevel) {
     /** A secondary index. It groups rows by {@code key}; a row with a null key is in no group. */
     public record SecondaryIndex<R>(Function<R, @Nullable String> key) {}
 
     /**
-     * Adjusts restored rows to the present history.
+     * The values that adjust restored rows to this cluster.
      *
-     * @param index above all indexes of both histories; the restored rows get it
-     * @param timeShift added to a time of the restored state gives the same moment by {@link
-     *     State#time} here
+     * @param index the new index of the restored rows, which is above every index of both clusters
+     * @param timeShift the milliseconds to add to a restored time to get a {@link State#time} of
+     *     this cluster
      */
     public record RestoreOffset(long index, long timeShift) {}
 
-    /** How a row of another history looks in this one. */
+    /** Converts a row of a snapshot archive to a row of this cluster. */
     @FunctionalInterface
     public interface RestoreMapper<R> {
+
         /**
-         * @param here the row of this history that it takes the place of
+         * Returns the row to store.
+         *
+         * @param here the existing row with the same key, or null
          */
         R carry(R row, @Nullable R here, RestoreOffset into);
     }
 
-    /** A table by key in the order of its characters. */
+    /** Defines a table whose keys are in the order of {@link String#compareTo}. */
     public static <R> TableDef<R> of(
             String name,
             Class<R> type,
             Function<R, String> key,
             List<SecondaryIndex<R>> groupings) {
-        return new TableDef<>(name, type, String::compareTo, key, groupings, null, List.of());
+        return new TableDef<>(
+                name, type, String::compareTo, key, groupings, null, List.of(), FeatureLevels.BASE);
     }
 
     public TableDef<R> orderedBy(Comparator<String> other) {
-        return new TableDef<>(name, type, other, key, groupings, carrier, scopes);
+        return new TableDef<>(name, type, other, key, groupings, carrier, scopes, featureLevel);
+    }
+
+    /** Returns this table as one that a later feature level introduced. */
+    public TableDef<R> sinceLevel(int level) {
+        return new TableDef<>(name, type, order, key, groupings, carrier, scopes, level);
     }
 
     /**
-     * The table as one that snapshots for users contain and a restore replaces.
+     * Returns this table as one that snapshot archives contain and a restore replaces.
      *
-     * @param reported scopes whose index deleted rows report
+     * @param reported the index scopes that a restore always advances
      */
     public TableDef<R> carriedBy(RestoreMapper<R> how, String... reported) {
-        return new TableDef<>(name, type, order, key, groupings, how, List.of(reported));
+        return new TableDef<>(
+                name, type, order, key, groupings, how, List.of(reported), featureLevel);
     }
 
-    /** Whether users' snapshots hold the table. */
+    /** Returns whether snapshot archives contain this table. */
     public boolean isCarried() {
         return carrier != null;
     }

@@ -18,58 +18,66 @@ import org.pcollections.TreePMap;
 import registry.api.KvPair;
 
 /**
- * One command's changes on top of a state, until they become the next one. Used by one thread, then
- * thrown away.
+ * A transaction: the changes of one command on top of an immutable {@link State}. Not thread-safe,
+ * and discarded after the command.
  */
 public final class Tx implements StateView {
-    /** A row that a command has put or removed. */
+
+    /** A row that the command has written or deleted. */
     public record Change<R>(TableDef<R> table, R row) {}
 
     private static final long ROW_BYTES = 500;
 
     private final State before;
-    private final List<TableDef<?>> known;
+    private final @Nullable Schema schema;
     private final Consumer<Tx> consequences;
     private final long time;
     private final @Nullable Instant wallClock;
     private long index;
+    private int featureLevel;
     private final Set<String> paths = new LinkedHashSet<>();
     private final List<Change<?>> deletions = new ArrayList<>();
     private final List<Change<?>> placed = new ArrayList<>();
     private PMap<TableDef<?>, Table<?>> tables;
     private PSortedMap<String, Long> indexes;
 
-    /** How far above its position in the log the command's index is, beside the base. */
+    /** The amount by which a restore has raised the index of this command. */
     private long raised;
 
     private boolean replaced;
     private long replacedBytes;
 
     /**
-     * @param index of the command, above {@code before}'s
-     * @param time of the command; an earlier one than {@code before}'s counts as the same
+     * Creates a transaction outside the state machine, for a dry run or an import. It does not
+     * check writes against a schema or cascade deletes.
      */
     public Tx(State before, long index, long time) {
-        this(before, index, time, null, List.of(), tx -> {});
+        this(before, index, time, null, null, tx -> {});
     }
 
     /**
-     * @param wallClock of the leader that wrote the command; null when it is not known
-     * @param known all tables there are, those without rows too
-     * @param consequences what changes bring about beyond their own rows; applying them twice does
-     *     no harm
+     * Creates a transaction.
+     *
+     * @param index the index of the command, which is above the index of {@code before}
+     * @param time the time of the command in milliseconds; it is raised to the time of {@code
+     *     before} if it is earlier
+     * @param wallClock the wall clock of the leader that proposed the command, or null if it is
+     *     unknown
+     * @param schema the tables that the command may write to, or null to allow any table
+     * @param consequences applies cascading changes; must be idempotent
      */
     public Tx(
             State before,
             long index,
             long time,
             @Nullable Instant wallClock,
-            List<TableDef<?>> known,
+            @Nullable Schema schema,
             Consumer<Tx> consequences) {
         this.before = before;
         this.wallClock = wallClock;
         this.consequences = consequences;
-        this.known = List.copyOf(known);
+        this.schema = schema;
+        this.featureLevel = before.featureLevel();
         this.index = index;
         this.time = Math.max(time, before.time());
         this.tables = before.tables();
@@ -86,8 +94,8 @@ public final class Tx implements StateView {
     }
 
     /**
-     * The wall clock of the leader that wrote the command, to be shown to people: it may go back.
-     * Null for an op that is in no log of this cluster.
+     * Returns the wall clock of the leader that proposed the command, or null during an import. It
+     * can go backward, so use it only for display.
      */
     public @Nullable Instant wallClock() {
         return wallClock;
@@ -103,13 +111,49 @@ public final class Tx implements StateView {
         return indexes;
     }
 
+    /** Returns the feature level that the state requires after this command. */
+    public int featureLevel() {
+        return featureLevel;
+    }
+
+    /** Raises the feature level that the state requires. A lower level has no effect. */
+    public void raiseFeatureLevel(int level) {
+        featureLevel = Math.max(featureLevel, level);
+    }
+
+    /**
+     * Inserts a row, or replaces the row with the same key.
+     *
+     * @throws IllegalStateException if no feature declares the table, or if the table or the row
+     *     needs a higher feature level than the state has
+     */
     public <R> void put(TableDef<R> def, R row) {
+        if (schema != null) {
+            checkWritable(schema, def, row);
+        }
         Table<R> table = table(def);
         replacedBytes += bytesOf(table.get(def.key().apply(row)));
         tables = tables.plus(def, table.plus(row));
         placed.add(new Change<>(def, row));
     }
 
+    private void checkWritable(Schema declared, TableDef<?> def, Object row) {
+        if (!declared.tables().contains(def)) {
+            throw new IllegalStateException(
+                    "table \"%s\" is not declared: add it to Feature.tables()"
+                            .formatted(def.name()));
+        }
+        if (featureLevel < declared.featureLevel()) {
+            int needed = Math.max(def.featureLevel(), FeatureLevels.usedBy(row));
+            if (needed > featureLevel) {
+                throw new IllegalStateException(
+                        "a row of table \"%s\" needs feature level %d: declare that level on the command"
+                                .formatted(def.name(), needed));
+            }
+        }
+    }
+
+    /** Deletes the row with the given key, if there is one. */
     public <R> void delete(TableDef<R> def, String key) {
         Table<R> table = table(def);
         R row = table.get(key);
@@ -120,7 +164,7 @@ public final class Tx implements StateView {
         }
     }
 
-    /** Roughly: only values of keys are large. */
+    /** Estimates the memory of a row. Only KV values are large enough to be counted exactly. */
     private static long bytesOf(@Nullable Object row) {
         return switch (row) {
             case null -> 0;
@@ -129,25 +173,25 @@ public final class Tx implements StateView {
         };
     }
 
-    /** Memory of the rows that the command has replaced or deleted. */
+    /** Returns the estimated memory of the rows that the command has replaced or deleted. */
     long replacedBytes() {
         return replacedBytes;
     }
 
-    /** The scope has changed: its index becomes the command's, its watchers wake. */
+    /** Sets the index of a scope to the index of this command, and wakes its blocking queries. */
     public void bumpIndex(String scope) {
         setIndex(scope, index);
         wake(scope);
     }
 
-    /** Sets a scope's index without waking anybody. */
+    /** Sets the index of a scope without waking its blocking queries. */
     public void setIndex(String scope, long to) {
         if (index(scope) != to) {
             indexes = indexes.plus(scope, to);
         }
     }
 
-    /** Forgets a scope's index with its last row, and wakes its watchers. */
+    /** Removes the index of a scope whose last row was deleted, and wakes its blocking queries. */
     public void drop(String scope) {
         indexes = indexes.minus(scope);
         wake(scope);
@@ -159,16 +203,20 @@ public final class Tx implements StateView {
     }
 
     /**
-     * Replaces the rows of every table that can be restored by those of another history. The
-     * command's index rises above all indexes that either history has reported, and every scope
-     * gets it: all queries wake, no index goes back, and none is equal to an earlier one.
+     * Replaces every restorable table with the rows of a snapshot. The index of this command rises
+     * above every index of both states and is assigned to every scope, so all blocking queries wake
+     * and no index repeats or decreases.
      *
-     * @param other written by {@link StateCodec}; read to its end
-     * @throws IOException when it has another form; nothing has changed then
+     * @param other a state written by {@link StateCodec}
+     * @throws IOException if the snapshot is invalid or needs a higher feature level than the state
+     *     has; nothing has changed in that case
      */
     public void restore(InputStream other) throws IOException {
-        List<TableDef<?>> carried = known.stream().filter(TableDef::isCarried).toList();
-        State read = new StateCodec(carried).read(other);
+        List<TableDef<?>> carried =
+                Objects.requireNonNull(schema).tables().stream()
+                        .filter(TableDef::isCarried)
+                        .toList();
+        State read = new StateCodec(carried).read(other, featureLevel);
         raised = Math.max(0, read.index() + 1 - index);
         index += raised;
         var into = new TableDef.RestoreOffset(index, time - read.time());
@@ -194,15 +242,16 @@ public final class Tx implements StateView {
         return Table.of(def, rows);
     }
 
-    /** Whatever follows from the changes so far is done. */
+    /** Applies the cascading changes that follow from the changes so far. */
     public void settle() {
         consequences.accept(this);
     }
 
-    /** Takes back all that the command has changed: what is left are its index and its time. */
+    /** Discards all changes. The command still advances the index and the time of the state. */
     public void undo() {
         tables = before.tables();
         indexes = before.indexes();
+        featureLevel = before.featureLevel();
         index -= raised;
         raised = 0;
         replaced = false;
@@ -212,7 +261,7 @@ public final class Tx implements StateView {
         placed.clear();
     }
 
-    /** Whether whatever anybody watches has changed. */
+    /** Returns whether a restore has replaced the state, which wakes all blocking queries. */
     boolean isReplaced() {
         return replaced;
     }
@@ -221,17 +270,17 @@ public final class Tx implements StateView {
         return deletions;
     }
 
-    /** What the command has added or replaced, in order; some of it may be gone again. */
+    /** Returns the written rows in order, including rows that the command deleted afterward. */
     public List<Change<?>> placed() {
         return placed;
     }
 
-    /** What the command has changed, for {@link StateWatches}. */
+    /** Returns the changed paths, for {@link StateWatches}. */
     Set<String> paths() {
         return paths;
     }
 
     public State after() {
-        return new State(before.base() + raised, index, time, tables, indexes);
+        return new State(before.base() + raised, index, time, featureLevel, tables, indexes);
     }
 }

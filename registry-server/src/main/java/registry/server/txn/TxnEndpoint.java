@@ -131,7 +131,7 @@ public record TxnEndpoint(
                         "A transaction that writes may read at most 1 MB, one that only reads as much as it likes");
             }
         }
-        return (TxnResult) proposer.propose(new TxnOp(complete));
+        return proposer.propose(new TxnOp(complete));
     }
 
     /**

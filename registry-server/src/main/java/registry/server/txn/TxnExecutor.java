@@ -24,6 +24,7 @@ import registry.server.catalog.CatalogChanges;
 import registry.server.catalog.CatalogTable;
 import registry.server.kv.KvChanges;
 import registry.server.kv.KvTable;
+import registry.server.state.Deterministic;
 import registry.server.state.Keys;
 import registry.server.state.Tx;
 
@@ -31,6 +32,7 @@ import registry.server.state.Tx;
  * Runs the steps of a transaction in order, each on the changes of those before it. All steps are
  * tried so that all errors are reported together; after an error all changes are undone.
  */
+@Deterministic
 final class TxnExecutor {
     private final Tx tx;
 

@@ -14,10 +14,12 @@ import registry.api.TxnResult;
 import registry.rpc.RequestId;
 import registry.rpc.WriteContext;
 import registry.server.state.Op;
+import registry.server.state.ResultType;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
+import registry.server.txn.TxnResultType;
 
 /** Commands that come again, late and in any order. */
 class DedupTest {
@@ -29,7 +31,7 @@ class DedupTest {
     private long time = 1;
 
     /** Its result says how many there were before. */
-    private record Add(String row) implements Op {
+    private record Add(String row) implements Op<String> {
         @Override
         public String apply(Tx tx) {
             if (row.isEmpty()) {
@@ -41,16 +43,13 @@ class DedupTest {
         }
     }
 
-    private record Odd() implements Op {
-        @Override
-        public Object apply(Tx tx) {
-            return List.of("of no kind that is kept");
-        }
+    private Object apply(RequestId id, int part, Op<String> op) {
+        return apply(id, part, op, ResultType.STRING);
     }
 
-    private Object apply(RequestId id, int part, Op op) {
+    private <R> Object apply(RequestId id, int part, Op<R> op, ResultType<R> resultType) {
         Tx tx = new Tx(state, state.index() + 1, time);
-        Object result = new DedupOp(id, part, op).apply(tx);
+        Object result = new DedupOp<>(id, part, op, resultType).apply(tx);
         state = after(tx);
         return result;
     }
@@ -133,19 +132,20 @@ class DedupTest {
     @Test
     void oversizedResultKeepsOnlyItsOutcome() {
         String large = "x".repeat(StoredResult.MAX_VALUE_CHARS + 1);
-        Op rolledBack = _ -> TxnResult.failed(List.of(new TxnResult.Failure(3, large)));
-        Op rejected =
+        Op<TxnResult> rolledBack = _ -> TxnResult.failed(List.of(new TxnResult.Failure(3, large)));
+        Op<String> rejected =
                 _ -> {
                     throw ApiException.notFound(large);
                 };
         apply(id(1, 1), 0, _ -> large);
-        apply(id(2, 1), 0, rolledBack);
+        apply(id(2, 1), 0, rolledBack, new TxnResultType());
         apply(id(3, 1), 0, rejected);
 
         assertThat(client("c1").bytes()).isEqualTo(3 * StoredResult.OVERHEAD_BYTES);
         assertThatThrownBy(() -> apply(id(1, 1), 0, new Add("a")))
                 .hasMessageContaining("was applied");
-        assertThat(((TxnResult) apply(id(2, 1), 0, new Add("a"))).errors()).hasSize(1);
+        assertThat(((TxnResult) apply(id(2, 1), 0, rolledBack, new TxnResultType())).errors())
+                .hasSize(1);
         assertThatThrownBy(() -> apply(id(3, 1), 0, new Add("a")))
                 .isInstanceOfSatisfying(
                         ApiException.class,
@@ -156,8 +156,9 @@ class DedupTest {
     void fullTableRejectsWritesInsteadOfForgettingActiveClients() {
         List<CachedResults.Done> window =
                 LongStream.rangeClosed(1, RequestId.WINDOW)
-                        .mapToObj(
-                                number -> new CachedResults.Done(number, 0, StoredResult.of(true)))
+                        .mapToObj(number ->
+                                new CachedResults.Done(
+                                        number, 0, StoredResult.of(true, ResultType.BOOLEAN)))
                         .toList();
         int bytes = window.size() * StoredResult.OVERHEAD_BYTES;
         Tx fill = new Tx(state, state.index() + 1, time);
@@ -169,13 +170,19 @@ class DedupTest {
         assertThatThrownBy(
                         () -> {
                             for (int number = 1; number <= RequestId.WINDOW; number++) {
-                                apply(new RequestId("another", number, 1), 0, _ -> true);
+                                apply(
+                                        new RequestId("another", number, 1),
+                                        0,
+                                        _ -> true,
+                                        ResultType.BOOLEAN);
                             }
                         })
                 .hasMessageContaining("try again later");
 
-        assertThat(apply(new RequestId("c0", 1, 1), 0, _ -> false)).isEqualTo(true);
-        assertThat(apply(new RequestId("small", 1, 1), 0, _ -> true)).isEqualTo(true);
+        assertThat(apply(new RequestId("c0", 1, 1), 0, _ -> false, ResultType.BOOLEAN))
+                .isEqualTo(true);
+        assertThat(apply(new RequestId("small", 1, 1), 0, _ -> true, ResultType.BOOLEAN))
+                .isEqualTo(true);
     }
 
     @Test
@@ -200,9 +207,9 @@ class DedupTest {
     }
 
     @Test
-    void aResultThatIsNotKeptIsNotMadeUp() {
-        apply(id(1, 1), 0, new Odd());
-        assertThatThrownBy(() -> apply(id(1, 1), 0, new Odd())).hasMessageContaining("is lost");
+    void retryThatExpectsAnotherResultTypeReportsLostResult() {
+        apply(id(1, 1), 0, _ -> 7, ResultType.INTEGER);
+        assertThatThrownBy(() -> apply(id(1, 1), 0, new Add("a"))).hasMessageContaining("is lost");
         assertThat(DedupTable.outcome(state, id(1, 1))).isPresent();
         assertThat(DedupTable.outcome(state, id(2, 1))).isEmpty();
         assertThat(DedupTable.outcome(state, new RequestId("c2", 1, 1))).isEmpty();
@@ -220,24 +227,26 @@ class DedupTest {
     void theyAreBoundedByNumber() {
         for (int i = 0; i < 5000; i++) {
             time++;
-            apply(new RequestId("c" + i, 1, 1), 0, new Odd());
+            apply(new RequestId("c" + i, 1, 1), 0, _ -> true, ResultType.BOOLEAN);
         }
         assertThat(state.table(DedupTable.CLIENTS).rows()).hasSize(4096).doesNotContainKey("c0");
     }
 
     @Test
     void onlyTheWorkOfAWriteIsMarked() {
-        Op op = new Add("a");
-        assertThat(DedupOp.wrap(op)).isSameAs(op);
-        var marked = new ArrayList<Op>();
+        Op<String> op = new Add("a");
+        assertThat(DedupOp.wrap(op, ResultType.STRING)).isSameAs(op);
+        var marked = new ArrayList<Op<?>>();
         WriteContext.as(
                 id(3, 1),
                 () -> {
-                    marked.add(DedupOp.wrap(op));
-                    marked.add(DedupOp.wrap(op));
+                    marked.add(DedupOp.wrap(op, ResultType.STRING));
+                    marked.add(DedupOp.wrap(op, ResultType.STRING));
                     return WriteContext.id();
                 });
         assertThat(marked)
-                .containsExactly(new DedupOp(id(3, 1), 0, op), new DedupOp(id(3, 1), 1, op));
+                .containsExactly(
+                        new DedupOp<>(id(3, 1), 0, op, ResultType.STRING),
+                        new DedupOp<>(id(3, 1), 1, op, ResultType.STRING));
     }
 }

@@ -105,7 +105,7 @@ final class ServerIncarnation implements AutoCloseable {
     }
 
     boolean write(KvWrite write) {
-        return (Boolean) proposer.propose(new KvOp.Write(write));
+        return proposer.propose(new KvOp.Write(write));
     }
 
     /** After which this server's own state may be read as if it were the only one. */

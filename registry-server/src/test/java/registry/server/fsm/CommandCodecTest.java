@@ -7,21 +7,21 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import registry.api.KvWrite;
-import registry.api.json.Json;
 import registry.rpc.RequestId;
 import registry.server.dedup.DedupOp;
 import registry.server.kv.KvOp;
 import registry.server.state.Op;
+import registry.server.state.ResultType;
 
 class CommandCodecTest {
     private static KvOp.Write write(KvWrite.Verb verb, byte[] value, String session) {
         return new KvOp.Write(new KvWrite(verb, "k/é\uD83D\uDE00", value, -1, 7, session));
     }
 
-    private static void assertIsKept(Op op, byte[] command) {
-        Op read = CommandCodec.op(command);
+    private static void assertIsKept(Op<?> op, byte[] command) {
+        Op<?> read = CommandCodec.op(command);
         assertThat(read).hasSameClassAs(op);
-        assertThat(new String(Json.write(read))).isEqualTo(new String(Json.write(op)));
+        assertThat(CommandCodec.encode(read, 0, 0)).isEqualTo(CommandCodec.encode(op, 0, 0));
     }
 
     @ParameterizedTest
@@ -29,7 +29,7 @@ class CommandCodecTest {
     void aWriteIsRead(KvWrite.Verb verb) {
         for (byte[] value : new byte[][] {null, {}, {0, -1, 'x'}}) {
             for (String session : new String[] {null, "", "s"}) {
-                Op op = write(verb, value, session);
+                Op<?> op = write(verb, value, session);
                 assertIsKept(op, CommandCodec.encode(op, 0, 0));
             }
         }
@@ -39,7 +39,12 @@ class CommandCodecTest {
     void anEnvelopeIsRead() {
         for (String client : new String[] {"", "é\uD83D\uDE00", "c".repeat(200)}) {
             var id = new RequestId(client, Long.MAX_VALUE, -1);
-            Op op = new DedupOp(id, 3, write(KvWrite.Verb.CAS, new byte[] {-1, 0}, "s"));
+            Op<?> op =
+                    new DedupOp<>(
+                            id,
+                            3,
+                            write(KvWrite.Verb.CAS, new byte[] {-1, 0}, "s"),
+                            ResultType.BOOLEAN);
             byte[] command = CommandCodec.encode(op, 7, 0);
             assertIsKept(op, command);
             assertThat(CommandCodec.time(command)).isEqualTo(7);
@@ -49,8 +54,12 @@ class CommandCodecTest {
                 CommandCodec.unreadable(Arrays.copyOf(command, length));
             }
         }
-        Op write = write(KvWrite.Verb.SET, null, null);
-        byte[] unknown = CommandCodec.encode(new DedupOp(new RequestId("c", 1, 1), 0, write), 0, 0);
+        Op<Boolean> write = write(KvWrite.Verb.SET, null, null);
+        byte[] unknown =
+                CommandCodec.encode(
+                        new DedupOp<>(new RequestId("c", 1, 1), 0, write, ResultType.BOOLEAN),
+                        0,
+                        0);
         unknown[18 + 1 + 1 + 20] = 77;
         assertThat(CommandCodec.unreadable(unknown)).contains("unknown type 77");
     }

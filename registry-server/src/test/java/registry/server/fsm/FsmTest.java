@@ -1,5 +1,6 @@
 package registry.server.fsm;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -18,8 +19,10 @@ import registry.common.os.HeapMonitor;
 import registry.server.catalog.CatalogOp;
 import registry.server.kv.KvOp;
 import registry.server.state.Op;
+import registry.server.state.State;
 import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
+import registry.server.state.TableDef;
 
 class FsmTest {
     private final AtomicLong nanos = new AtomicLong();
@@ -28,7 +31,7 @@ class FsmTest {
     private final StateStore store = new StateStore(new StateWatches(woken::addAll));
     private final Fsm fsm = fsm(0);
 
-    private static Op set(String key) {
+    private static Op<?> set(String key) {
         return new KvOp.Write(new KvWrite(KvWrite.Verb.SET, key, new byte[] {1}, 0, 0, null));
     }
 
@@ -182,13 +185,50 @@ class FsmTest {
         byte[] newer = good.clone();
         newer[7] = 9;
         assertThatThrownBy(() -> fsm.load(new ByteArrayInputStream(newer)))
-                .isInstanceOf(IOException.class)
-                .hasMessage("the snapshot has version 9, this program reads 1");
+                .isInstanceOf(IllegalStateException.class);
+        assertThat(halted)
+                .containsExactly(
+                        "the cluster requires feature level 9, but this server supports only level 1; upgrade this server");
         byte[] cut = java.util.Arrays.copyOf(good, good.length - 3);
         assertThatThrownBy(() -> fsm.load(new ByteArrayInputStream(cut)))
                 .isInstanceOf(IOException.class);
         assertThatThrownBy(() -> fsm.load(new ByteArrayInputStream(new byte[] {1, 2, 3, 4})))
                 .isInstanceOf(IOException.class);
         assertThat(store.current().index()).isEqualTo(1);
+    }
+
+    @Test
+    void unknownFieldStopsTheServerWithoutApplyingTheCommand() {
+        byte[] command =
+                withReplacement(CommandCodec.encode(set("a"), 0, 0), "\"Flags\"", "\"Later\"");
+        assertThatThrownBy(() -> fsm.apply(7, command)).isInstanceOf(IllegalStateException.class);
+        assertThat(halted)
+                .containsExactly("command 7 cannot be read: it has the unknown field \"Later\"");
+        assertThat(store.current().index()).isZero();
+    }
+
+    @Test
+    void unknownEnumConstantStopsTheServer() {
+        byte[] command = withReplacement(CommandCodec.encode(set("a"), 0, 0), "SET", "ADD");
+        assertThatThrownBy(() -> fsm.apply(7, command)).isInstanceOf(IllegalStateException.class);
+        assertThat(halted)
+                .containsExactly(
+                        "command 7 cannot be read: it has the unknown enum constant \"ADD\"");
+    }
+
+    private static byte[] withReplacement(byte[] command, String text, String replacement) {
+        return new String(command, ISO_8859_1).replace(text, replacement).getBytes(ISO_8859_1);
+    }
+
+    @Test
+    void writeToUndeclaredTableFails() {
+        TableDef<String> table = TableDef.of("forgotten", String.class, row -> row, List.of());
+        Op<Boolean> write =
+                tx -> {
+                    tx.put(table, "row");
+                    return true;
+                };
+        assertThatThrownBy(() -> Fsm.after(State.empty(), 1, 0, write))
+                .hasMessageContaining("table \"forgotten\" is not declared");
     }
 }

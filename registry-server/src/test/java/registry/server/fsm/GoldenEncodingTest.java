@@ -2,74 +2,130 @@ package registry.server.fsm;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
+import java.util.Set;
+import java.util.function.BiConsumer;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
+import registry.api.json.StrictJson;
+import registry.api.json.UnknownFieldException;
 import registry.rpc.RequestId;
 import registry.server.acl.AclTables;
 import registry.server.acl.NodeToken;
 import registry.server.dedup.DedupOp;
+import registry.server.feature.Feature;
+import registry.server.feature.TableSpec;
 import registry.server.session.SessionOp;
+import registry.server.state.FeatureLevels;
 import registry.server.state.Op;
+import registry.server.state.ResultType;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
+import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
  * Pins the encoding of every command and every table row. The names of record components and enum
  * constants are the format of the Raft log and of snapshots.
  *
- * <p>To rename a component, keep its encoded name with {@code @JsonProperty}. Do not change an
- * existing line of the golden file: other servers and existing data directories depend on it.
+ * <p>Each feature level has a golden file with the encodings that it adds. Never change the file of
+ * a released level: running servers and existing data directories depend on it. To rename a
+ * component, keep its encoded name with {@code @JsonProperty}.
  */
 class GoldenEncodingTest {
-    private static final String GOLDEN_FILE = "encodings.txt";
-    private static final Path ACTUAL_FILE = Path.of("target", GOLDEN_FILE);
+    /** A command or a table, with its name in the golden files. */
+    private record Encoded(String name, Class<?> type, int featureLevel) {}
 
     @Test
-    void everyCommandAndRowIsEncodedAsInTheGoldenFile() throws IOException {
-        List<String> actual = new ArrayList<>();
-        encodedTypes()
-                .forEach((name, type) ->
-                        SampleValues.of(type)
-                                .forEach(sample -> actual.add(name + " " + json(sample))));
-        Files.write(ACTUAL_FILE, actual);
+    void everyCommandAndRowIsEncodedAsInTheGoldenFiles() throws IOException {
+        Set<String> lowerLevels = new HashSet<>();
+        for (int level = FeatureLevels.BASE; level <= Features.SUPPORTED_LEVEL; level++) {
+            List<String> actual = encodeSamples(level);
+            actual.removeAll(lowerLevels);
+            Path actualFile = Files.write(Path.of("target", fileName(level)), actual);
 
-        assertThat(actual)
-                .as("the current encodings, which are also in %s", ACTUAL_FILE.toAbsolutePath())
-                .containsExactlyInAnyOrderElementsOf(goldenLines());
-    }
-
-    @Test
-    void everyGoldenEntryIsDecodedWithoutLoss() throws IOException {
-        Map<String, Class<?>> types = encodedTypes();
-        for (String line : goldenLines()) {
-            String[] nameAndJson = line.split(" ", 2);
-            assertThat(types).containsKey(nameAndJson[0]);
-            Object decoded = Json.read(nameAndJson[1].getBytes(UTF_8), types.get(nameAndJson[0]));
-            assertThat(json(decoded)).as(nameAndJson[0]).isEqualTo(nameAndJson[1]);
+            List<String> missing = new ArrayList<>(goldenLines(level));
+            missing.removeAll(actual);
+            assertThat(missing)
+                    .as("golden encodings that have changed; see %s", actualFile)
+                    .isEmpty();
+            List<String> unpinned = new ArrayList<>(actual);
+            unpinned.removeAll(goldenLines(level));
+            assertThat(unpinned)
+                    .as("encodings without a golden entry; see %s", actualFile)
+                    .isEmpty();
+            lowerLevels.addAll(actual);
         }
     }
 
     @Test
+    void everyGoldenEntryIsDecodedWithoutLoss() throws IOException {
+        forEachGoldenEntry((type, json) -> assertThat(json(decode(json, type))).isEqualTo(json));
+    }
+
+    @Test
+    void unknownFieldIsRejectedInEveryRecord() throws IOException {
+        forEachGoldenEntry((type, json) -> {
+            JsonNode root = Json.tree(json.getBytes(UTF_8));
+            for (ObjectNode record : records(root)) {
+                record.put("AddedLater", 1);
+                assertThatThrownBy(() -> decode(root.toString(), type), "%s", root)
+                        .isInstanceOf(UnknownFieldException.class)
+                        .hasMessageContaining("AddedLater");
+                record.remove("AddedLater");
+            }
+        });
+    }
+
+    @Test
+    void everyFeatureReportsTheHighestLevelThatItDeclares() {
+        for (Feature feature : Features.ALL) {
+            int highest =
+                    encodedTypes(feature)
+                            .mapToInt(encoded ->
+                                    Math.max(
+                                            encoded.featureLevel(),
+                                            FeatureLevels.declaredBy(encoded.type())))
+                            .max()
+                            .orElse(FeatureLevels.BASE);
+            assertThat(feature.featureLevel()).as(feature.getClass().getName()).isEqualTo(highest);
+        }
+    }
+
+    @Test
+    void tableNamesAreUnique() {
+        assertThat(Fsm.TABLES).extracting(TableDef::name).doesNotHaveDuplicates();
+    }
+
+    @Test
     void commandHeaderAndRequestEnvelopeAreUnchanged() {
-        Op op = new SessionOp.Destroy("s");
+        Op<Boolean> op = new SessionOp.Destroy("s");
         String times = "0000000000000002" + "0000000000000003";
         String request = "0163" + "0000000000000005" + "0000000000000004" + "00000007";
         String body = hex("{\"ID\":\"s\"}");
 
         assertThat(CommandCodec.encode(op, 2, 3)).isEqualTo(bytes("0106" + times + body));
-        assertThat(CommandCodec.encode(new DedupOp(new RequestId("c", 5, 4), 7, op), 2, 3))
+        assertThat(
+                        CommandCodec.encode(
+                                new DedupOp<>(new RequestId("c", 5, 4), 7, op, ResultType.BOOLEAN),
+                                2,
+                                3))
                 .isEqualTo(bytes("0114" + times + request + "06" + body));
     }
 
@@ -90,21 +146,80 @@ class GoldenEncodingTest {
                 .isEqualTo(bytes(header + baseIndexTime + tables + rows + indexes));
     }
 
-    /** Returns the type of every command and row by its name in the golden file. */
-    private static Map<String, Class<?>> encodedTypes() {
-        Map<String, Class<?>> types = new TreeMap<>();
-        for (CommandType command : CommandType.values()) {
-            if (command.op() != DedupOp.class) {
-                types.put("command/%03d".formatted(command.code()), command.op());
-            }
-        }
-        Fsm.TABLES.forEach(table -> types.put("table/" + table.name(), table.type()));
-        return types;
+    private static Stream<Encoded> encodedTypes(Feature feature) {
+        return Stream.concat(
+                feature.commands().stream()
+                        .map(command ->
+                                new Encoded(
+                                        "command/%03d".formatted(command.code()),
+                                        command.opClass(),
+                                        command.featureLevel())),
+                feature.tables().stream()
+                        .map(TableSpec::table)
+                        .map(table ->
+                                new Encoded(
+                                        "table/" + table.name(),
+                                        table.type(),
+                                        table.featureLevel())));
     }
 
-    private static List<String> goldenLines() throws IOException {
-        try (InputStream in = GoldenEncodingTest.class.getResourceAsStream(GOLDEN_FILE)) {
-            return new String(in.readAllBytes(), UTF_8).lines().toList();
+    private static List<Encoded> encodedTypes() {
+        return Features.ALL.stream()
+                .flatMap(GoldenEncodingTest::encodedTypes)
+                .sorted(Comparator.comparing(Encoded::name))
+                .toList();
+    }
+
+    /** Returns one line for each sample that a server of the given level can write. */
+    private static List<String> encodeSamples(int level) {
+        List<String> lines = new ArrayList<>();
+        for (Encoded encoded : encodedTypes()) {
+            if (encoded.featureLevel() <= level) {
+                for (Object sample : SampleValues.of(encoded.type(), level)) {
+                    lines.add(encoded.name() + " " + json(sample));
+                }
+            }
+        }
+        return lines;
+    }
+
+    private static void forEachGoldenEntry(BiConsumer<Class<?>, String> check) throws IOException {
+        Map<String, Class<?>> types = new HashMap<>();
+        encodedTypes().forEach(encoded -> types.put(encoded.name(), encoded.type()));
+        for (int level = FeatureLevels.BASE; level <= Features.SUPPORTED_LEVEL; level++) {
+            for (String line : goldenLines(level)) {
+                String[] nameAndJson = line.split(" ", 2);
+                assertThat(types).containsKey(nameAndJson[0]);
+                check.accept(types.get(nameAndJson[0]), nameAndJson[1]);
+            }
+        }
+    }
+
+    /**
+     * Returns the objects in a sample that encode records, as opposed to maps or free-form JSON.
+     */
+    private static List<ObjectNode> records(JsonNode json) {
+        List<ObjectNode> records = new ArrayList<>();
+        boolean isFreeForm = json.has(SampleValues.MAP_KEY) || json.has("MeshGateway");
+        if (json instanceof ObjectNode object && !object.isEmpty() && !isFreeForm) {
+            records.add(object);
+        }
+        json.forEach(child -> records.addAll(records(child)));
+        return records;
+    }
+
+    private static Object decode(String json, Class<?> type) {
+        byte[] bytes = json.getBytes(UTF_8);
+        return StrictJson.read(bytes, 0, bytes.length, type);
+    }
+
+    private static String fileName(int level) {
+        return "encodings-level-" + level + ".txt";
+    }
+
+    private static List<String> goldenLines(int level) throws IOException {
+        try (InputStream in = GoldenEncodingTest.class.getResourceAsStream(fileName(level))) {
+            return in == null ? List.of() : new String(in.readAllBytes(), UTF_8).lines().toList();
         }
     }
 

@@ -14,6 +14,8 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
+import registry.api.json.SinceLevel;
+import registry.server.state.FeatureLevels;
 
 /**
  * Deterministic instances of a record type that together cover its whole encoding.
@@ -22,13 +24,20 @@ import registry.api.json.Json;
  * that swap names therefore change the encoding, and an appended component changes no other value.
  */
 final class SampleValues {
+    /** The only key of every populated map. */
+    static final String MAP_KEY = "key";
+
+    /** Components and constants of a higher feature level are left out. */
+    private final int featureLevel;
+
     /** Selects the constant of every enum in this sample. */
     private final int variant;
 
     /** The number of constants of the largest enum that this sample contains. */
     private int variantCount = 1;
 
-    private SampleValues(int variant) {
+    private SampleValues(int featureLevel, int variant) {
+        this.featureLevel = featureLevel;
         this.variant = variant;
     }
 
@@ -36,11 +45,12 @@ final class SampleValues {
      * Returns an instance in which every component is null, empty or zero, followed by instances in
      * which every component is set. Each enum constant occurs in at least one of them.
      */
-    static List<Object> of(Class<?> type) {
-        List<Object> samples = new ArrayList<>(List.of(new SampleValues(0).record(type, false)));
+    static List<Object> of(Class<?> type, int featureLevel) {
+        List<Object> samples =
+                new ArrayList<>(List.of(new SampleValues(featureLevel, 0).record(type, false)));
         int variantCount = 1;
         for (int variant = 0; variant < variantCount; variant++) {
-            var generator = new SampleValues(variant);
+            var generator = new SampleValues(featureLevel, variant);
             samples.add(generator.record(type, true));
             variantCount = generator.variantCount;
         }
@@ -54,7 +64,9 @@ final class SampleValues {
         }
         Object[] values = new Object[components.length];
         for (int i = 0; i < values.length; i++) {
-            values[i] = value(components[i].getAnnotatedType(), populated ? i + 1 : 0);
+            SinceLevel since = components[i].getAnnotation(SinceLevel.class);
+            boolean isSet = populated && (since == null || since.value() <= featureLevel);
+            values[i] = value(components[i].getAnnotatedType(), isSet ? i + 1 : 0);
         }
         try {
             var constructor =
@@ -81,12 +93,15 @@ final class SampleValues {
                                 ? generic.getRawType()
                                 : annotated.getType());
         if (type.isEnum()) {
-            Object[] constants = type.getEnumConstants();
+            Object[] constants =
+                    Stream.of(type.getEnumConstants())
+                            .filter(constant -> FeatureLevels.usedBy(constant) <= featureLevel)
+                            .toArray();
             variantCount = Math.max(variantCount, constants.length);
             return constants[variant % constants.length];
         }
         if (type == JsonNode.class) {
-            return Json.mapper().valueToTree(isEmpty ? Map.of() : Map.of("key", seed));
+            return Json.mapper().valueToTree(isEmpty ? Map.of() : Map.of(MAP_KEY, seed));
         }
         return switch (type.getSimpleName()) {
             case "boolean", "Boolean" -> Boolean.valueOf(!isEmpty);
@@ -101,7 +116,7 @@ final class SampleValues {
                     new TreeMap<>(
                             isEmpty
                                     ? Map.of()
-                                    : Map.of("key", value(argument(annotated, 1), seed)));
+                                    : Map.of(MAP_KEY, value(argument(annotated, 1), seed)));
             default -> record(type, !isEmpty);
         };
     }

@@ -17,6 +17,7 @@ import registry.api.Txn;
 import registry.api.json.Json;
 import registry.common.os.HeapMonitor;
 import registry.server.catalog.CatalogOp;
+import registry.server.fsm.Features;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
 import registry.server.kv.KvOp;
@@ -52,13 +53,14 @@ class MemoryAdmissionControlTest {
                             () -> live,
                             () -> new HeapMonitor.Old(live, live),
                             () -> {},
-                            () -> 0));
+                            () -> 0),
+                    Features.tables());
 
-    private static Op register(String json) {
+    private static Op<?> register(String json) {
         return new CatalogOp.Register(Json.read(json.getBytes(UTF_8), CatalogRegistration.class));
     }
 
-    private static Op service(String id, String status, String output) {
+    private static Op<?> service(String id, String status, String output) {
         return register(
                 """
                 {"Node": "n", "Address": "10.0.0.1", "Service": {"ID": "%s", "Service": "web"},
@@ -67,20 +69,20 @@ class MemoryAdmissionControlTest {
                         .formatted(id, id, id, status, output));
     }
 
-    private static Op write(KvWrite.Verb verb, String key, int bytes) {
+    private static Op<?> write(KvWrite.Verb verb, String key, int bytes) {
         return new KvOp.Write(new KvWrite(verb, key, new byte[bytes], 0, 0, SESSION));
     }
 
-    private static Op set(String key, int bytes) {
+    private static Op<?> set(String key, int bytes) {
         return write(KvWrite.Verb.SET, key, bytes);
     }
 
-    private static Op transaction(String verb, String key) {
+    private static Op<?> transaction(String verb, String key) {
         var step = new Txn.Kv(verb, key, new byte[9], 0, 0, "");
         return new TxnOp(new Txn(List.of(new Txn.Op(step, null, null, null))));
     }
 
-    private static Op session(String id) {
+    private static Op<?> session(String id) {
         return new SessionOp.Create(
                 new Session(id, "", "n", 0, "release", "", List.of(), null, 0, 0), 0);
     }
@@ -93,7 +95,7 @@ class MemoryAdmissionControlTest {
         limit.propose(set("other", 100));
     }
 
-    private void refused(Op op, String server) {
+    private void refused(Op<?> op, String server) {
         assertThatThrownBy(() -> limit.propose(op)).hasMessageContaining(NO_ROOM + server);
     }
 

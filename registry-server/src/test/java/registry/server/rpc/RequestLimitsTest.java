@@ -438,7 +438,7 @@ class RequestLimitsTest {
     }
 
     /** Applies a command as if an earlier version had written it to the log. */
-    private void replay(Op op) {
+    private void replay(Op<?> op) {
         new LogProposer(test.consensus, (Fsm) test.consensus.applier(), () -> 0).propose(op);
     }
 

@@ -1,4 +1,4 @@
-package registry.server.leader;
+package registry.server.acl;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -24,11 +24,10 @@ import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.DefaultPolicy;
 import registry.rpc.membership.MembershipView;
 import registry.server.TestServer;
-import registry.server.acl.AclTables;
-import registry.server.acl.StateTokenResolver;
 import registry.server.catalog.CatalogTable;
 import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
+import registry.server.leader.CatalogMembers;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
 

@@ -1,4 +1,4 @@
-package registry.server.leader;
+package registry.server.acl;
 
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
@@ -8,10 +8,6 @@ import registry.api.Node;
 import registry.api.json.Strings;
 import registry.common.util.BoundedCache;
 import registry.rpc.membership.MembershipView;
-import registry.server.acl.AclOp;
-import registry.server.acl.AclTables;
-import registry.server.acl.NodeToken;
-import registry.server.acl.StateTokenResolver;
 import registry.server.catalog.CatalogTable;
 import registry.server.rpc.Proposer;
 import registry.server.state.Keys;

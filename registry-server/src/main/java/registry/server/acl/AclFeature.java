@@ -1,0 +1,158 @@
+package registry.server.acl;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.rpc.membership.MembershipView;
+import registry.server.config.AclConfig;
+import registry.server.config.ServerConfig;
+import registry.server.feature.CommandType;
+import registry.server.feature.EndpointSpec;
+import registry.server.feature.Feature;
+import registry.server.feature.LeaderTask;
+import registry.server.feature.MemoryAccounting;
+import registry.server.feature.ServerContext;
+import registry.server.feature.TableSpec;
+import registry.server.rpc.Proposer;
+import registry.server.state.ResultType;
+import registry.server.state.StateStore;
+
+/** ACL tokens, policies and roles, and their replication from the primary datacenter. */
+public final class AclFeature implements Feature {
+    private static final Logger log = LoggerFactory.getLogger(AclFeature.class);
+
+    /** The server's replicator, which is null unless this is a secondary datacenter. */
+    private static final class Replication {
+        volatile @Nullable AclReplicator replicator;
+    }
+
+    @Override
+    public List<TableSpec<?>> tables() {
+        return List.of(
+                TableSpec.hidden(AclTables.TOKENS, MemoryAccounting.untilFull()),
+                TableSpec.hidden(AclTables.POLICIES, MemoryAccounting.untilFull()),
+                TableSpec.hidden(AclTables.ROLES, MemoryAccounting.untilFull()),
+                TableSpec.hidden(AclTables.NODES, MemoryAccounting.exempt()),
+                TableSpec.hidden(ReplicatedAclTable.COPIES, MemoryAccounting.exempt()));
+    }
+
+    @Override
+    public List<CommandType<?>> commands() {
+        return List.of(
+                CommandType.of(30, AclOp.Initialize.class, ResultType.BOOLEAN),
+                CommandType.of(31, AclOp.Bootstrap.class, ResultType.STRING),
+                CommandType.of(32, AclOp.CreateToken.class, ResultType.STRING),
+                CommandType.of(33, AclOp.UpdateToken.class, ResultType.STRING),
+                CommandType.of(34, AclOp.DeleteTokens.class, ResultType.BOOLEAN),
+                CommandType.of(35, AclOp.PutPolicy.class, ResultType.STRING),
+                CommandType.of(36, AclOp.DeletePolicy.class, ResultType.BOOLEAN),
+                CommandType.of(37, AclOp.PutRole.class, ResultType.STRING),
+                CommandType.of(38, AclOp.DeleteRole.class, ResultType.BOOLEAN),
+                CommandType.of(39, AclOp.BindNode.class, ResultType.BOOLEAN),
+                CommandType.of(40, AclOp.Copy.class, ResultType.BOOLEAN));
+    }
+
+    @Override
+    public List<EndpointSpec<?>> endpoints() {
+        return List.of(
+                new EndpointSpec<>(
+                        AclEndpoint.ROUTES,
+                        server ->
+                                new AclEndpoint(
+                                        server.requestProposer(),
+                                        server.config().acl(),
+                                        tokenResolver(server.config(), server.members()),
+                                        server.config().dataDir(),
+                                        server.consensus(),
+                                        () -> replicator(server))));
+    }
+
+    @Override
+    public List<LeaderTask> leaderTasks(ServerContext server) {
+        AclConfig config = server.config().acl();
+        List<LeaderTask> tasks = new ArrayList<>();
+        if (config.enabled()) {
+            tasks.add(new LeaderTask("tokens", _ -> maintainTokens(server)));
+            if (config.trustsMembers()) {
+                var binder =
+                        new NodeTokenBinder(
+                                server.store(), server.internalProposer(), server.members());
+                tasks.add(new LeaderTask("nodes", binder::run));
+            }
+        }
+        return tasks;
+    }
+
+    @Override
+    public void stop(ServerContext server) {
+        AclReplicator replicator = replicator(server);
+        if (replicator != null) {
+            replicator.close();
+        }
+    }
+
+    /** Starts to replicate ACLs from the primary datacenter. */
+    public static void startReplication(ServerContext server, PrimaryDatacenter primary) {
+        replication(server).replicator =
+                new AclReplicator(
+                        primary,
+                        server.store(),
+                        server.internalProposer(),
+                        server.consensus()::isReadyLeader);
+    }
+
+    /** Returns the server's replicator, or null if this datacenter has its own ACLs. */
+    public static @Nullable AclReplicator replicator(ServerContext server) {
+        return replication(server).replicator;
+    }
+
+    /**
+     * Creates a token resolver. Agents generate their node tokens and announce the digests in
+     * gossip. If gossip is open to any host, only this server's own node token grants permissions.
+     */
+    public static StateTokenResolver tokenResolver(ServerConfig config, MembershipView members) {
+        return new StateTokenResolver(
+                config.datacenter(),
+                config.acl().defaultPolicy(),
+                digest ->
+                        members.all().stream()
+                                .filter(peer -> peer.state() != MembershipView.State.LEFT)
+                                .filter(peer ->
+                                        digest.equals(
+                                                peer.facts().get(StateTokenResolver.NODE_FACT)))
+                                .map(peer ->
+                                        new StateTokenResolver.Claim(
+                                                peer.name(),
+                                                peer.id(),
+                                                config.acl().trustsMembers()
+                                                        || peer.name().equals(config.nodeName())))
+                                .toList());
+    }
+
+    private static Replication replication(ServerContext server) {
+        return server.components().get(Replication.class, Replication::new);
+    }
+
+    /** Creates the built-in tokens and policies if they are missing, and deletes expired tokens. */
+    private static Duration maintainTokens(ServerContext server) {
+        StateStore store = server.store();
+        Proposer proposer = server.internalProposer();
+        String managementSecret = server.config().acl().initialManagement();
+        if (!AclTables.hasBegun(store.current(), managementSecret)) {
+            proposer.propose(AclRequestParser.begin(managementSecret));
+        }
+        if (store.current().get(AclTables.POLICIES, AclTables.READ_ONLY.id()) == null) {
+            proposer.propose(new AclOp.PutPolicy(AclTables.READ_ONLY, true));
+        }
+        List<String> expired = AclTables.due(store.current(), server.clusterTime().getAsLong());
+        if (!expired.isEmpty()) {
+            proposer.propose(new AclOp.DeleteTokens(expired));
+            log.info("tokens expired: count={}", expired.size());
+        }
+        return LeaderTask.delayUntil(
+                AclTables.nextDeadline(store.current()), server.clusterTime().getAsLong());
+    }
+}

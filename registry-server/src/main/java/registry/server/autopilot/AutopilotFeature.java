@@ -1,0 +1,44 @@
+package registry.server.autopilot;
+
+import java.time.InstantSource;
+import java.util.List;
+import registry.server.feature.CommandType;
+import registry.server.feature.Feature;
+import registry.server.feature.LeaderTask;
+import registry.server.feature.MemoryAccounting;
+import registry.server.feature.ServerContext;
+import registry.server.feature.TableSpec;
+import registry.server.state.ResultType;
+
+/** The Autopilot configuration and the health of the servers. */
+public final class AutopilotFeature implements Feature {
+
+    @Override
+    public List<TableSpec<?>> tables() {
+        return List.of(TableSpec.hidden(AutopilotTable.CONFIG, MemoryAccounting.exempt()));
+    }
+
+    @Override
+    public List<CommandType<?>> commands() {
+        return List.of(CommandType.of(19, AutopilotTable.Write.class, ResultType.BOOLEAN));
+    }
+
+    @Override
+    public List<LeaderTask> leaderTasks(ServerContext server) {
+        return List.of(new LeaderTask("autopilot", healthMonitor(server)::run));
+    }
+
+    /** Returns the server's shared health monitor. */
+    public static ServerHealthMonitor healthMonitor(ServerContext server) {
+        return server.components()
+                .get(
+                        ServerHealthMonitor.class,
+                        () ->
+                                new ServerHealthMonitor(
+                                        server.store(),
+                                        server.consensus(),
+                                        server.members(),
+                                        server.config().options().autopilot(),
+                                        InstantSource.system()));
+    }
+}

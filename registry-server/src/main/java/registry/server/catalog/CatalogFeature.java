@@ -1,0 +1,84 @@
+package registry.server.catalog;
+
+import java.util.List;
+import java.util.function.Predicate;
+import registry.api.Node;
+import registry.rpc.ServerRequest;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
+import registry.server.feature.CommandType;
+import registry.server.feature.EndpointSpec;
+import registry.server.feature.Feature;
+import registry.server.feature.MemoryAccounting;
+import registry.server.feature.ServerContext;
+import registry.server.feature.TableSpec;
+import registry.server.state.ResultType;
+import registry.server.state.State;
+
+/** The catalog: nodes, service instances, health checks and the history of their health. */
+public final class CatalogFeature implements Feature {
+
+    @Override
+    public List<TableSpec<?>> tables() {
+        return List.of(
+                TableSpec.filtered(
+                        CatalogTable.NODES,
+                        (caller, node) -> canRead(caller, node.node(), ""),
+                        MemoryAccounting.untilFull()),
+                new TableSpec<>(
+                        CatalogTable.INSTANCES,
+                        CatalogFeature::visibleInstances,
+                        MemoryAccounting.untilFull()),
+                TableSpec.filtered(
+                        CatalogTable.CHECKS,
+                        (caller, check) -> canRead(caller, check.node(), check.serviceName()),
+                        MemoryAccounting.untilFull()),
+                TableSpec.filtered(
+                        HealthHistoryTable.CHANGES,
+                        (caller, change) -> canRead(caller, change.node(), change.serviceName()),
+                        MemoryAccounting.exempt()));
+    }
+
+    @Override
+    public List<CommandType<?>> commands() {
+        return List.of(
+                CommandType.of(1, CatalogOp.Register.class, ResultType.BOOLEAN),
+                CommandType.of(2, CatalogOp.Deregister.class, ResultType.BOOLEAN));
+    }
+
+    @Override
+    public List<EndpointSpec<?>> endpoints() {
+        return List.of(
+                new EndpointSpec<>(
+                        CatalogEndpoint.ROUTES,
+                        server ->
+                                new CatalogEndpoint(server.requestProposer(), validator(server))));
+    }
+
+    /** Returns the validator for registrations in this server's datacenter. */
+    public static RegistrationValidator validator(ServerContext server) {
+        return new RegistrationValidator(server.config().datacenter(), server.config().typeOf());
+    }
+
+    private static Predicate<Instance> visibleInstances(
+            Authorizer caller, State state, ServerRequest request) {
+        // A plain list of service names reveals nothing about nodes.
+        if (request.route() == CatalogEndpoint.SERVICES
+                && !request.has("node-meta")
+                && !request.has("filter")) {
+            return instance ->
+                    caller.allows(Permission.read(Resource.SERVICE, instance.service().service()));
+        }
+        return instance -> {
+            Node node = state.get(CatalogTable.NODES, instance.node());
+            return node != null && canRead(caller, node.node(), instance.service().service());
+        };
+    }
+
+    /** Returns whether the caller may read a node and, unless the name is empty, a service. */
+    private static boolean canRead(Authorizer caller, String node, String service) {
+        return caller.allows(Permission.read(Resource.NODE, node))
+                && (service.isEmpty() || caller.allows(Permission.read(Resource.SERVICE, service)));
+    }
+}

@@ -1,0 +1,33 @@
+package registry.server.feature;
+
+import registry.server.state.FeatureLevels;
+import registry.server.state.Op;
+import registry.server.state.ResultType;
+
+/**
+ * The declaration of a command.
+ *
+ * @param code identifies the command in the Raft log, from 1 to 127; never change or reuse a code
+ * @param opClass the record that is encoded as the command's JSON
+ * @param resultType stores the command's result for retries
+ * @param featureLevel the {@linkplain FeatureLevels feature level} that introduced the command
+ */
+public record CommandType<R>(
+        int code, Class<? extends Op<R>> opClass, ResultType<R> resultType, int featureLevel) {
+    public CommandType {
+        if (code < 1 || code > Byte.MAX_VALUE) {
+            throw new IllegalArgumentException("command code is not between 1 and 127: " + code);
+        }
+    }
+
+    /** Declares a command that every server supports. */
+    public static <R> CommandType<R> of(
+            int code, Class<? extends Op<R>> opClass, ResultType<R> resultType) {
+        return new CommandType<>(code, opClass, resultType, FeatureLevels.BASE);
+    }
+
+    /** Returns this command as one that a later feature level introduced. */
+    public CommandType<R> sinceLevel(int level) {
+        return new CommandType<>(code, opClass, resultType, level);
+    }
+}

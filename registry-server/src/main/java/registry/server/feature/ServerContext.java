@@ -1,0 +1,56 @@
+package registry.server.feature;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import registry.rpc.ServerClient;
+import registry.rpc.membership.MembershipView;
+import registry.server.config.ServerConfig;
+import registry.server.raft.Consensus;
+import registry.server.rpc.Proposer;
+import registry.server.state.StateStore;
+import registry.server.state.TableDef;
+
+/**
+ * The services of one server that features use to create their endpoints and leader tasks.
+ *
+ * @param client sends requests to this server; usable only after the server has started
+ * @param requestProposer proposes the commands of client requests, and enforces the field limits
+ * @param internalProposer proposes the commands of leader tasks, restores and replication, to which
+ *     the field limits do not apply
+ * @param clusterTime returns the time for a new command in milliseconds; see {@link
+ *     registry.server.state.State#time}
+ * @param nanoTime the monotonic clock
+ * @param tables the tables of all features
+ * @param components the objects that several endpoints or tasks share
+ */
+public record ServerContext(
+        ServerConfig config,
+        StateStore store,
+        Consensus consensus,
+        MembershipView members,
+        ServerClient client,
+        Proposer requestProposer,
+        Proposer internalProposer,
+        LongSupplier clusterTime,
+        LongSupplier nanoTime,
+        List<TableDef<?>> tables,
+        Components components) {
+    /** The shared objects of one server, one of each class. Thread-safe. */
+    public static final class Components {
+        private final Map<Class<?>, Object> instances = new HashMap<>();
+
+        /** Returns the instance of a class, and creates it on the first call. */
+        public synchronized <T> T get(Class<T> type, Supplier<T> factory) {
+            // computeIfAbsent would fail if the factory requested another component.
+            T instance = type.cast(instances.get(type));
+            if (instance == null) {
+                instance = factory.get();
+                instances.put(type, instance);
+            }
+            return instance;
+        }
+    }
+}

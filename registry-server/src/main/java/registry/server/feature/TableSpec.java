@@ -1,0 +1,41 @@
+package registry.server.feature;
+
+import java.util.function.BiPredicate;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import registry.rpc.ServerRequest;
+import registry.rpc.acl.Authorizer;
+import registry.server.state.State;
+import registry.server.state.TableDef;
+
+/**
+ * The declaration of a table.
+ *
+ * @param aclFilter selects the rows that a query may show to a caller with restricted permissions;
+ *     null if such a caller sees an empty table, except in an unfiltered query
+ * @param memory limits the table's growth when the heap fills up
+ */
+public record TableSpec<R>(
+        TableDef<R> table, @Nullable RowFilter<R> aclFilter, MemoryAccounting<R> memory) {
+    /** Creates the ACL predicate for one query. */
+    @FunctionalInterface
+    public interface RowFilter<R> {
+        /**
+         * Returns the test for the rows that the caller may see.
+         *
+         * @param state the unfiltered state
+         */
+        Predicate<R> visibleTo(Authorizer caller, State state, ServerRequest request);
+    }
+
+    /** Declares a table whose rows are visible to the callers that pass a test. */
+    public static <R> TableSpec<R> filtered(
+            TableDef<R> table, BiPredicate<Authorizer, R> canRead, MemoryAccounting<R> memory) {
+        return new TableSpec<>(table, (caller, _, _) -> row -> canRead.test(caller, row), memory);
+    }
+
+    /** Declares a table that is empty for every caller with restricted permissions. */
+    public static <R> TableSpec<R> hidden(TableDef<R> table, MemoryAccounting<R> memory) {
+        return new TableSpec<>(table, null, memory);
+    }
+}

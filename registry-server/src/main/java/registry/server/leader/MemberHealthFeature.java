@@ -1,0 +1,35 @@
+package registry.server.leader;
+
+import java.util.List;
+import registry.server.catalog.CatalogEndpoint;
+import registry.server.catalog.CatalogFeature;
+import registry.server.config.ServerConfig;
+import registry.server.feature.Feature;
+import registry.server.feature.LeaderTask;
+import registry.server.feature.ServerContext;
+
+/** The reconciliation of catalog nodes and their serfHealth checks with gossip. */
+public final class MemberHealthFeature implements Feature {
+
+    @Override
+    public List<LeaderTask> leaderTasks(ServerContext server) {
+        ServerConfig config = server.config();
+        var members =
+                new CatalogMembers(
+                        server.members(),
+                        server.store(),
+                        server.consensus(),
+                        config.acl().enabled(),
+                        server.nanoTime());
+        var reconciler =
+                new SerfHealthReconciler(
+                        server.store(),
+                        new CatalogEndpoint(
+                                server.internalProposer(), CatalogFeature.validator(server)),
+                        members,
+                        config.nodeName(),
+                        config.reconnectTimeout(),
+                        server.nanoTime());
+        return List.of(new LeaderTask("members", term -> members.limitDelay(reconciler.run(term))));
+    }
+}

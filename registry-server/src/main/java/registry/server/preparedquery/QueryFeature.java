@@ -1,0 +1,41 @@
+package registry.server.preparedquery;
+
+import java.util.List;
+import registry.server.feature.CommandType;
+import registry.server.feature.EndpointSpec;
+import registry.server.feature.Feature;
+import registry.server.feature.MemoryAccounting;
+import registry.server.feature.TableSpec;
+import registry.server.state.ResultType;
+
+/** Prepared queries and query templates. */
+public final class QueryFeature implements Feature {
+
+    @Override
+    public List<TableSpec<?>> tables() {
+        // Any caller may execute a query. The endpoint decides who may read its definition.
+        return List.of(
+                TableSpec.filtered(
+                        QueryTable.QUERIES, (_, _) -> true, MemoryAccounting.untilFull()));
+    }
+
+    @Override
+    public List<CommandType<?>> commands() {
+        return List.of(
+                CommandType.of(12, QueryOp.Create.class, ResultType.STRING),
+                CommandType.of(13, QueryOp.Update.class, ResultType.STRING),
+                CommandType.of(14, QueryOp.Delete.class, ResultType.STRING));
+    }
+
+    @Override
+    public List<EndpointSpec<?>> endpoints() {
+        return List.of(
+                new EndpointSpec<>(
+                        QueryEndpoint.ROUTES,
+                        server ->
+                                new QueryEndpoint(
+                                        server.requestProposer(),
+                                        server.consensus(),
+                                        server.config().datacenter())));
+    }
+}

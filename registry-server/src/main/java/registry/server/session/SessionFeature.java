@@ -1,0 +1,107 @@
+package registry.server.session;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.api.Session;
+import registry.api.json.Json;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
+import registry.server.feature.CommandType;
+import registry.server.feature.EndpointSpec;
+import registry.server.feature.Feature;
+import registry.server.feature.LeaderTask;
+import registry.server.feature.MemoryAccounting;
+import registry.server.feature.ServerContext;
+import registry.server.feature.TableSpec;
+import registry.server.state.ResultType;
+
+/** Sessions and the expiry of their TTLs. */
+public final class SessionFeature implements Feature {
+    private static final Logger log = LoggerFactory.getLogger(SessionFeature.class);
+
+    @Override
+    public List<TableSpec<?>> tables() {
+        // A failover needs a new session, so sessions are admitted even if the heap is full.
+        return List.of(
+                TableSpec.filtered(
+                        SessionTable.SESSIONS,
+                        SessionFeature::canRead,
+                        MemoryAccounting.applicationData(SessionFeature::estimateBytes)
+                                .admittingRowsWhenFull()));
+    }
+
+    @Override
+    public List<CommandType<?>> commands() {
+        return List.of(
+                CommandType.of(5, SessionOp.Create.class, ResultType.STRING),
+                CommandType.of(6, SessionOp.Destroy.class, ResultType.BOOLEAN),
+                CommandType.of(
+                        7,
+                        SessionOp.Renew.class,
+                        new ResultType.AsJson<>("Session", Session.class)),
+                CommandType.of(8, SessionOp.Expire.class, ResultType.INTEGER),
+                CommandType.of(9, SessionOp.ResetTtls.class, ResultType.INTEGER));
+    }
+
+    @Override
+    public List<EndpointSpec<?>> endpoints() {
+        return List.of(
+                new EndpointSpec<>(
+                        SessionEndpoint.ROUTES,
+                        server ->
+                                new SessionEndpoint(
+                                        server.requestProposer(),
+                                        timers(server),
+                                        server.config().options().sessionTtlMin())));
+    }
+
+    @Override
+    public List<LeaderTask> leaderTasks(ServerContext server) {
+        SessionTimers timers = timers(server);
+        var lastTerm = new AtomicLong();
+        return List.of(
+                new LeaderTask(
+                        "sessions",
+                        term -> {
+                            // A new leader cannot know which renewals failed to reach its
+                            // predecessor.
+                            if (lastTerm.get() != term && timers.nextDeadline().isPresent()) {
+                                server.internalProposer().propose(new SessionOp.ResetTtls(term));
+                            }
+                            lastTerm.set(term);
+                            return expireSessions(server, timers);
+                        }));
+    }
+
+    /**
+     * Expires the sessions that are due. The command checks each deadline again, so a renewal that
+     * precedes it in the log takes effect.
+     */
+    private static Duration expireSessions(ServerContext server, SessionTimers timers) {
+        List<String> due = timers.due();
+        if (!due.isEmpty()) {
+            int count = server.internalProposer().propose(new SessionOp.Expire(due));
+            log.info("sessions expired: count={}", count);
+        }
+        return LeaderTask.delayUntil(timers.nextDeadline(), server.clusterTime().getAsLong());
+    }
+
+    private static SessionTimers timers(ServerContext server) {
+        return server.components()
+                .get(
+                        SessionTimers.class,
+                        () -> new SessionTimers(server.store(), server.clusterTime()));
+    }
+
+    private static boolean canRead(Authorizer caller, SessionRow row) {
+        return caller.allows(Permission.read(Resource.SESSION, row.session().node()));
+    }
+
+    private static long estimateBytes(SessionRow row) {
+        return Math.max(MemoryAccounting.ROW_OVERHEAD_BYTES, Json.write(row).length);
+    }
+}

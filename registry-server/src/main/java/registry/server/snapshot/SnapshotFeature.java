@@ -1,0 +1,63 @@
+package registry.server.snapshot;
+
+import java.time.Duration;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.server.feature.CommandType;
+import registry.server.feature.EndpointSpec;
+import registry.server.feature.Feature;
+import registry.server.feature.LeaderTask;
+import registry.server.feature.MemoryAccounting;
+import registry.server.feature.ServerContext;
+import registry.server.feature.TableSpec;
+import registry.server.state.ResultType;
+
+/** Saving and restoring snapshot archives. */
+public final class SnapshotFeature implements Feature {
+    private static final Logger log = LoggerFactory.getLogger(SnapshotFeature.class);
+    private static final Duration CLEANUP_INTERVAL = Duration.ofSeconds(30);
+
+    @Override
+    public List<TableSpec<?>> tables() {
+        return List.of(TableSpec.hidden(RestoreTable.PARTS, MemoryAccounting.untilFull()));
+    }
+
+    @Override
+    public List<CommandType<?>> commands() {
+        return List.of(
+                CommandType.of(15, RestoreOp.Stage.class, ResultType.BOOLEAN),
+                CommandType.of(16, RestoreOp.Commit.class, ResultType.BOOLEAN),
+                CommandType.of(17, RestoreOp.Drop.class, ResultType.BOOLEAN));
+    }
+
+    @Override
+    public List<EndpointSpec<?>> endpoints() {
+        return List.of(
+                new EndpointSpec<>(
+                        SnapshotEndpoint.ROUTES,
+                        server ->
+                                new SnapshotEndpoint(
+                                        server.internalProposer(),
+                                        server.consensus(),
+                                        server.tables(),
+                                        server.config().datacenter(),
+                                        server.config().nodeName())));
+    }
+
+    @Override
+    public List<LeaderTask> leaderTasks(ServerContext server) {
+        return List.of(new LeaderTask("restores", _ -> dropAbandonedRestore(server)));
+    }
+
+    /** Deletes the chunks of a restore whose upload has stopped. */
+    private static Duration dropAbandonedRestore(ServerContext server) {
+        String id =
+                RestoreTable.abandoned(server.store().current(), server.clusterTime().getAsLong());
+        if (id != null) {
+            server.internalProposer().propose(new RestoreOp.Drop(id));
+            log.info("discarded abandoned snapshot restore: id={}", id);
+        }
+        return CLEANUP_INTERVAL;
+    }
+}

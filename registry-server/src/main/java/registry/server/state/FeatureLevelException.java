@@ -1,0 +1,21 @@
+package registry.server.state;
+
+import java.io.IOException;
+
+/** Signals that a snapshot requires a higher feature level than its reader accepts. */
+public final class FeatureLevelException extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    private final int requiredLevel;
+
+    FeatureLevelException(int requiredLevel, int acceptedLevel) {
+        super(
+                "the snapshot requires feature level %d, but only level %d is available; upgrade first"
+                        .formatted(requiredLevel, acceptedLevel));
+        this.requiredLevel = requiredLevel;
+    }
+
+    public int requiredLevel() {
+        return requiredLevel;
+    }
+}

@@ -1,0 +1,67 @@
+package registry.server.state;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import registry.api.json.Json;
+
+/**
+ * The type of a command's result, and the form in which the result is stored so that a retry of the
+ * write receives it again. The name and the encoding are part of the replicated state.
+ *
+ * @param <R> the Java type of the result
+ */
+public interface ResultType<R> {
+    ResultType<Boolean> BOOLEAN = new Scalar<>("Boolean", Boolean::valueOf);
+    ResultType<Integer> INTEGER = new Scalar<>("Integer", Integer::valueOf);
+    ResultType<String> STRING = new Scalar<>("String", text -> text);
+
+    /** Returns the name that identifies this type in stored results. */
+    String name();
+
+    /**
+     * Returns the stored form of a result.
+     *
+     * @param maxLength a longer string is discarded, so an implementation may return null instead
+     */
+    @Nullable String encode(R result, int maxLength);
+
+    R decode(String stored);
+
+    /** Returns whether a result reports that the command undid all of its changes. */
+    default boolean isRolledBack(R result) {
+        return false;
+    }
+
+    /** Returns the replacement for a {@linkplain #isRolledBack rollback} that was too large. */
+    default R rollbackWithoutDetails() {
+        throw new UnsupportedOperationException(name() + " has no rollback result");
+    }
+
+    /** A result that is stored as its {@code toString()}. */
+    record Scalar<R>(String name, Function<String, R> parser) implements ResultType<R> {
+        @Override
+        public String encode(R result, int maxLength) {
+            return result.toString();
+        }
+
+        @Override
+        public R decode(String stored) {
+            return parser.apply(stored);
+        }
+    }
+
+    /** A result that is stored as JSON. */
+    record AsJson<R>(String name, Class<R> type) implements ResultType<R> {
+        @Override
+        public String encode(R result, int maxLength) {
+            return new String(Json.write(result), UTF_8);
+        }
+
+        @Override
+        public R decode(String stored) {
+            return Json.read(stored.getBytes(UTF_8), type);
+        }
+    }
+}

@@ -1,0 +1,61 @@
+package registry.server.txn;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.util.List;
+import java.util.StringJoiner;
+import org.jspecify.annotations.Nullable;
+import registry.api.TxnResult;
+import registry.api.json.Json;
+import registry.server.state.Deterministic;
+import registry.server.state.ResultType;
+
+/** Stores the result of a transaction for retries. */
+@Deterministic
+public final class TxnResultType implements ResultType<TxnResult> {
+    /** A {@link TxnResult} whose rows are a list, so that it can be decoded. */
+    private record Stored(
+            @Nullable List<TxnResult.Row> results, @Nullable List<TxnResult.Failure> errors) {}
+
+    @Override
+    public String name() {
+        return "TxnResult";
+    }
+
+    /** Stops as soon as the rows exceed the limit, because a transaction can read large trees. */
+    @Override
+    public @Nullable String encode(TxnResult result, int maxLength) {
+        Iterable<TxnResult.Row> results = result.results();
+        if (results == null) {
+            return json(new Stored(null, result.errors()));
+        }
+        var rows = new StringJoiner(",", "{\"Results\":[", "]}");
+        for (TxnResult.Row row : results) {
+            if (rows.add(json(row)).length() > maxLength) {
+                return null;
+            }
+        }
+        return rows.toString();
+    }
+
+    @Override
+    public TxnResult decode(String stored) {
+        Stored decoded = Json.read(stored.getBytes(UTF_8), Stored.class);
+        return new TxnResult(decoded.results(), decoded.errors());
+    }
+
+    @Override
+    public boolean isRolledBack(TxnResult result) {
+        return result.errors() != null;
+    }
+
+    @Override
+    public TxnResult rollbackWithoutDetails() {
+        String message = "the transaction was rolled back; the details were too large to keep";
+        return TxnResult.failed(List.of(new TxnResult.Failure(0, message)));
+    }
+
+    private static String json(Object value) {
+        return new String(Json.write(value), UTF_8);
+    }
+}
