@@ -285,8 +285,8 @@ paths:
       tags: [catalog]
       summary: Read a node and its services
       description: |-
-        Returns the node and a map of its services by ID, or `null` for an unknown node. The path accepts a node name
-        or a node ID.
+        Returns the node and a map of its services by ID, or `null` for an unknown node. The path accepts a node name,
+        a node ID, or a unique prefix of a node ID with at least eight characters.
 
         Required ACL: `node:read` and `service:read`.
       parameters:
@@ -890,6 +890,26 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Self'}
         '403': {$ref: '#/components/responses/AclForbidden'}
+  /v1/agent/ready:
+    get:
+      operationId: agentReady
+      tags: [agent]
+      summary: Check readiness
+      description: |-
+        Reports whether the agent is ready, for readiness probes. A server is ready when it knows the leader, is a voter,
+        and has caught up with the Raft log within the last three seconds. A client agent is ready when it reaches a
+        server that knows the leader. No token is required. Consul does not have this endpoint.
+      responses:
+        '200':
+          description: The agent is ready.
+          content:
+            text/plain:
+              schema: {type: string}
+        '503':
+          description: The agent is not ready. The body states the reason.
+          content:
+            text/plain:
+              schema: {type: string}
   /v1/agent/version:
     get:
       operationId: agentVersion
@@ -3042,27 +3062,105 @@ paths:
       responses:
         '400': {$ref: '#/components/responses/BadRequest'}
         '500': {$ref: '#/components/responses/ServerError'}
-  /v1/coordinate/{path}:
-    parameters:
-      - $ref: '#/components/parameters/path'
+  /v1/coordinate/datacenters:
     get:
-      operationId: coordinateGet
+      operationId: coordinateDatacenters
       tags: [unsupported]
-      summary: Network coordinate endpoints
-      description: |-
-        Always returns 401, as Consul does with `disable_coordinates`, because network coordinates are not measured.
+      summary: List the coordinates of datacenters
+      description: Returns the known datacenters with empty coordinate lists, because network coordinates are not measured.
+      parameters:
+        - $ref: '#/components/parameters/pretty'
       responses:
-        '401':
-          description: Network coordinates are disabled.
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    Datacenter: {type: string, description: Name of the datacenter.}
+                    AreaID: {type: string, description: Always `wan`.}
+                    Coordinates: {type: array, items: {}, description: Always empty.}
+  /v1/coordinate/nodes:
+    get:
+      operationId: coordinateNodes
+      tags: [unsupported]
+      summary: List the coordinates of nodes
+      description: Returns an empty list, because network coordinates are not measured.
+      parameters:
+        - $ref: '#/components/parameters/dc'
+        - $ref: '#/components/parameters/index'
+        - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/stale'
+        - $ref: '#/components/parameters/consistent'
+        - $ref: '#/components/parameters/pretty'
+      responses:
+        '200':
+          description: Success.
+          headers:
+            X-Consul-Index: {$ref: '#/components/headers/X-Consul-Index'}
+            X-Consul-KnownLeader: {$ref: '#/components/headers/X-Consul-KnownLeader'}
+            X-Consul-LastContact: {$ref: '#/components/headers/X-Consul-LastContact'}
+          content:
+            application/json:
+              schema: {type: array, items: {}}
+        '500': {$ref: '#/components/responses/ServerError'}
+  /v1/coordinate/node/{node}:
+    parameters:
+      - $ref: '#/components/parameters/node'
+    get:
+      operationId: coordinateNode
+      tags: [unsupported]
+      summary: Read the coordinates of a node
+      description: Returns 404, as Consul does for a node without coordinates.
+      parameters:
+        - $ref: '#/components/parameters/dc'
+        - $ref: '#/components/parameters/index'
+        - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/stale'
+        - $ref: '#/components/parameters/consistent'
+        - $ref: '#/components/parameters/pretty'
+      responses:
+        '404':
+          description: The node has no coordinates.
+        '500': {$ref: '#/components/responses/ServerError'}
+  /v1/coordinate/update:
     put:
-      operationId: coordinatePut
+      operationId: coordinateUpdate
       tags: [unsupported]
-      summary: Network coordinate endpoints
+      summary: Update the coordinates of a node
       description: |-
-        Always returns 401, as Consul does with `disable_coordinates`, because network coordinates are not measured.
+        Accepts the coordinate and discards it.
+
+        Required ACL: `node:write`.
+      parameters:
+        - $ref: '#/components/parameters/dc'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                Node: {type: string, description: Name of the node.}
+                Segment: {type: string, description: Ignored.}
+                Coord: {type: object, description: Ignored.}
       responses:
-        '401':
-          description: Network coordinates are disabled.
+        '200':
+          description: Success.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
+  /v1/config:
+    put:
+      operationId: configEntryPut
+      tags: [unsupported]
+      summary: Write a configuration entry
+      description: Always returns 400, because configuration entries are not supported.
+      responses:
+        '400': {$ref: '#/components/responses/BadRequest'}
   /v1/config/{kind}:
     parameters:
       - $ref: '#/components/parameters/kind'
@@ -3081,6 +3179,13 @@ paths:
             application/json:
               schema: {type: array, items: {}}
         '404': {$ref: '#/components/responses/NotFound'}
+    delete:
+      operationId: configEntryDelete
+      tags: [unsupported]
+      summary: Delete a configuration entry
+      description: Always returns 400, because configuration entries are not supported.
+      responses:
+        '400': {$ref: '#/components/responses/BadRequest'}
   /v1/peerings:
     get:
       operationId: peerings

@@ -76,6 +76,8 @@ class ExtremeValuesTest {
     private static final List<Double> EXTREME_RATES = List.of(0.0, 0.02, 0.05, 0.2);
     private static final String UUID = "11111111-2222-3333-4444-555555555555";
 
+    private record CoordinateUpdate(String node, String segment) {}
+
     private record Authorization(String resource, String segment, String access) {}
 
     /** The body type of each write route that has a JSON body. */
@@ -84,6 +86,7 @@ class ExtremeValuesTest {
                     entry("PUT /v1/catalog/register", CatalogRegistration.class),
                     entry(CatalogEndpoint.REGISTER_OWN.name(), CatalogRegistration.class),
                     entry("PUT /v1/catalog/deregister", CatalogDeregistration.class),
+                    entry("PUT /v1/coordinate/update", CoordinateUpdate.class),
                     entry("PUT /v1/session/create", Session.class),
                     entry("POST /v1/query", PreparedQuery.class),
                     entry("PUT /v1/query/", PreparedQuery.class),
@@ -106,6 +109,7 @@ class ExtremeValuesTest {
     /** Routes that store nothing and cannot succeed on a single server. They are still called. */
     private static final Set<String> NEVER_SUCCEED =
             Set.of(
+                    "GET /v1/coordinate/node/",
                     "GET /v1/operator/autopilot/health",
                     "DELETE /v1/operator/raft/peer",
                     "POST /v1/operator/raft/transfer-leader",
@@ -142,6 +146,8 @@ class ExtremeValuesTest {
                     entry("Local", List.of()),
                     entry("Roles", List.of()),
                     entry("AclGrants.Policies", List.of("[]", "[]", "[{\"Name\":\"a\"}]")),
+                    // Policies that cannot be deleted by ID must not use up all valid names.
+                    entry("AclPolicy.Name", strings("a", "a", "b", "c", "d", "e", "f")),
                     entry("TemplateName", strings("builtin/dns")),
                     entry(
                             "Rules",

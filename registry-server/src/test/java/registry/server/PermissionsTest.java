@@ -187,6 +187,9 @@ class PermissionsTest {
         all.add(writes(register, "", unchanged + stolen, WEB, rule("service", "db", "write")));
         String moved = "{\"Node\":\"node2\",\"ID\":\"%s\",\"Address\":\"x\"}".formatted(ID);
         all.add(writes(register, "", moved, NODE, rule("node", "node2", "write")));
+        all.add(reads("GET /v1/coordinate/nodes", "", "", List.of()));
+        all.add(reads("GET /v1/coordinate/node/", "node1", "", List.of()));
+        all.add(writes("PUT /v1/coordinate/update", "", "{\"Node\":\"node1\"}", NODE));
         String deregister = "PUT /v1/catalog/deregister";
         all.add(writes(deregister, "", "{\"Node\":\"node1\",\"ServiceID\":\"web\"}", WEB));
         all.add(writes(deregister, "", "{\"Node\":\"node1\",\"ServiceID\":\"web\"}", NODE));

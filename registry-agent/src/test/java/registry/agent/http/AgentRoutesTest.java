@@ -146,4 +146,34 @@ class AgentRoutesTest {
                         "consul_http_GET_v1_kv___count 2\n",
                         "# TYPE consul_runtime_alloc_bytes gauge\n");
     }
+
+    @Test
+    void selfReportsTheTelemetrySettingsThatNetdataReads() throws IOException {
+        assertThat(get("/v1/agent/self").at("/DebugConfig/Telemetry"))
+                .hasToString(
+                        "{\"DisableHostname\":false,\"MetricsPrefix\":\"consul\",\"PrometheusOpts\":{\"Expiration\":\"0s\"}}");
+        try (var configured =
+                TestApi.start(
+                        "{\"telemetry\": {\"prometheus_retention_time\": \"1m\", \"disable_hostname\": true}}")) {
+            assertThat(configured.send("GET", "/v1/agent/self").text())
+                    .contains("\"DisableHostname\":true", "\"Expiration\":\"1m0s\"");
+        }
+    }
+
+    @Test
+    void datacentersAreListedWithoutCoordinates() throws IOException {
+        assertThat(api.send("GET", "/v1/coordinate/datacenters").text())
+                .isEqualTo("[{\"AreaID\":\"wan\",\"Coordinates\":[],\"Datacenter\":\"dc1\"}]");
+    }
+
+    @Test
+    void writingConfigEntryIsRejectedAsUnsupported() throws IOException {
+        for (Wire.Response response :
+                List.of(
+                        put("/v1/config", "{'Kind': 'service-defaults', 'Name': 'web'}"),
+                        api.send("DELETE", "/v1/config/service-defaults/web"))) {
+            assertThat(response.status()).isEqualTo(400);
+            assertThat(response.text()).startsWith("Config entries are not supported");
+        }
+    }
 }

@@ -189,8 +189,13 @@ class RoutePermissionsTest {
             GET|/v1/event/list|/v1/event/list|-||
             GET|/v1/peerings|/v1/peerings|-||
             GET|/v1/config/|/v1/config/x|-||
-            GET|/v1/coordinate/|/v1/coordinate/nodes|-||
-            PUT|/v1/coordinate/|/v1/coordinate/update|-||{}
+            PUT|/v1/config|/v1/config|-||{}
+            DELETE|/v1/config/|/v1/config/x/y|-||
+            GET|/v1/agent/ready|/v1/agent/ready|-||
+            GET|/v1/coordinate/datacenters|/v1/coordinate/datacenters|-||
+            GET|/v1/coordinate/nodes|/v1/coordinate/nodes|-||
+            GET|/v1/coordinate/node/|/v1/coordinate/node/node1|-||
+            PUT|/v1/coordinate/update|/v1/coordinate/update|-|node:node1:write|{"Node":"node1"}
             GET|/debug/pprof/|/debug/pprof/x|-|operator::read|
             """;
 
@@ -363,6 +368,8 @@ class RoutePermissionsTest {
         String others =
                 Stream.of("acl", "keyring", "operator")
                         .filter(each -> !each.equals(resource))
+                        // acl:write also shows all prepared queries.
+                        .filter(each -> !each.equals("acl") || !resource.equals("query"))
                         .map(each -> each + " = \"write\"\n")
                         .collect(Collectors.joining());
         return need.contains("::")

@@ -52,8 +52,8 @@ public final class CatalogFeature implements Feature {
         return List.of(
                 new EndpointSpec<>(
                         CatalogEndpoint.ROUTES,
-                        server ->
-                                new CatalogEndpoint(server.requestProposer(), validator(server))));
+                        server -> new CatalogEndpoint(server.requestProposer(), validator(server))),
+                new EndpointSpec<>(CoordinateEndpoint.ROUTES, _ -> new CoordinateEndpoint()));
     }
 
     /** Returns the validator for registrations in this server's datacenter. */

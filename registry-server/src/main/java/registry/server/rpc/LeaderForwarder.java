@@ -224,6 +224,11 @@ public final class LeaderForwarder extends RetryingServerClient {
     }
 
     @Override
+    public Freshness freshness() {
+        return local.freshness();
+    }
+
+    @Override
     public void close() {
         super.close();
         others.values().forEach(other -> other.direct.close());

@@ -2,6 +2,8 @@ package registry.agent.http.forward;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import registry.agent.gossip.Membership;
@@ -42,6 +44,7 @@ record OperatorRoutes(
                         this::raftConfiguration);
         RouteTable.Builder open = table.with(RequiredPermission.NOTHING);
         open.add("GET", "/v1/catalog/datacenters", r -> ApiResponse.json(r, datacenters()));
+        open.add("GET", "/v1/coordinate/datacenters", this::datacenterCoordinates);
         open.add("GET", "/v1/status/leader", status(ServerClient::leader, StatusEndpoint.LEADER));
         open.add("GET", "/v1/status/peers", status(ServerClient::peers, StatusEndpoint.PEERS));
     }
@@ -49,6 +52,23 @@ record OperatorRoutes(
     /** The own one first, then by distance. */
     private List<String> datacenters() {
         return Stream.concat(Stream.of(datacenter), serverClient.datacenters().stream()).toList();
+    }
+
+    /** Lists the datacenters without coordinates, which are not measured. */
+    private ApiResponse datacenterCoordinates(ApiRequest request) {
+        return ApiResponse.json(
+                request,
+                datacenters().stream()
+                        .map(name ->
+                                new TreeMap<>(
+                                        Map.of(
+                                                "Datacenter",
+                                                name,
+                                                "AreaID",
+                                                "wan",
+                                                "Coordinates",
+                                                List.of())))
+                        .toList());
     }
 
     /**

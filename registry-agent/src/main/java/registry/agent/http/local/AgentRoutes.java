@@ -16,6 +16,7 @@ import registry.api.ApiException;
 import registry.api.Member;
 import registry.api.compat.ConsulVersion;
 import registry.api.compat.GoBool;
+import registry.api.json.GoDuration;
 import registry.common.net.IpAddresses;
 import registry.rpc.ApiResponse;
 import registry.rpc.acl.Authorizer;
@@ -109,7 +110,22 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
         debug.put("EnableDebug", config.http().enableDebug());
         debug.put("EnableLocalScriptChecks", config.checks().enableLocalScripts());
         debug.put("EnableRemoteScriptChecks", config.checks().enableScripts());
+        debug.put("Telemetry", telemetry());
         return debug;
+    }
+
+    /**
+     * Returns the settings from which Netdata learns whether and how to read Prometheus metrics.
+     */
+    private SortedMap<String, Object> telemetry() {
+        AgentConfig.Telemetry settings = config.telemetry();
+        var telemetry = new TreeMap<String, Object>();
+        telemetry.put("DisableHostname", settings.host().isEmpty());
+        telemetry.put("MetricsPrefix", settings.prefix());
+        telemetry.put(
+                "PrometheusOpts",
+                Map.of("Expiration", GoDuration.format(settings.prometheusRetention())));
+        return telemetry;
     }
 
     private static List<String> urls(List<String> addresses, int port, String... networks) {

@@ -28,6 +28,7 @@ public final class LocalRoutes {
         new KeyringRoutes(membership, config.node().datacenter()).addTo(table);
         new EventRoutes(config, membership, local).addTo(table);
         new MonitorRoutes(control, config.node().name()).addTo(table);
+        ReadinessRoute.of(config, serverClient).addTo(table);
         new UiRoutes(config).addTo(table);
         new UnsupportedRoutes(config.http().enableDebug()).addTo(table);
     }

@@ -12,15 +12,11 @@ import registry.rpc.RouteFlag;
 import registry.rpc.acl.Resource;
 
 /**
- * What clients of Consul ask for and a registry does not have: a service mesh, network coordinates,
- * a profiler. Source: Consul 1.9.8.
+ * What clients of Consul ask for and a registry does not have: a service mesh, configuration
+ * entries, a profiler. Source: Consul 1.9.8.
  */
 record UnsupportedRoutes(boolean debug) {
     private static final String ACL_DISABLED = "ACL support disabled";
-
-    /** As of a Consul with {@code disable_coordinates}. */
-    private static final ApiResponse NO_COORDINATES =
-            ApiResponse.text(401, "Coordinate support disabled");
 
     void addTo(RouteTable.Builder table) {
         RouteTable.Builder open = table.with(RequiredPermission.NOTHING);
@@ -30,8 +26,8 @@ record UnsupportedRoutes(boolean debug) {
         }
         open.add("GET", "/v1/peerings", request -> ApiResponse.json(request, List.of()));
         open.add("GET", "/v1/config/", UnsupportedRoutes::configEntries);
-        open.add("GET", "/v1/coordinate/", request -> NO_COORDINATES);
-        open.add("PUT", "/v1/coordinate/", request -> NO_COORDINATES);
+        open.add("PUT", "/v1/config", UnsupportedRoutes::writeConfigEntry);
+        open.add("DELETE", "/v1/config/", UnsupportedRoutes::writeConfigEntry);
         table.with(RequiredPermission.NOTHING, RouteFlag.NAMESPACED, RouteFlag.DATACENTER)
                 .add(
                         "GET",
@@ -50,6 +46,11 @@ record UnsupportedRoutes(boolean debug) {
             throw ApiException.badRequest("Bad request: Target service must be specified");
         }
         return noMesh();
+    }
+
+    private static ApiResponse writeConfigEntry(ApiRequest request) {
+        return ApiResponse.text(
+                400, "Config entries are not supported, because there is no service mesh");
     }
 
     private static ApiResponse configEntries(ApiRequest request) {

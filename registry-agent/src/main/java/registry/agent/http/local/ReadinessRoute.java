@@ -1,0 +1,48 @@
+package registry.agent.http.local;
+
+import java.util.Optional;
+import registry.agent.config.AgentConfig;
+import registry.agent.http.route.RequiredPermission;
+import registry.agent.http.route.RouteTable;
+import registry.common.net.IpAddresses;
+import registry.rpc.ApiResponse;
+import registry.rpc.Freshness;
+import registry.rpc.ServerClient;
+
+/**
+ * Serves {@code GET /v1/agent/ready} for readiness probes. It needs no token and uses only what
+ * this agent already knows, so it never waits for another host.
+ *
+ * <p>A rolling restart stops the next server as soon as this one is ready. A server is therefore
+ * ready only when it can take the next one's place in the quorum.
+ *
+ * @param rpcAddress the advertised RPC address of this server as {@code ip:port}; empty on a client
+ *     agent
+ */
+record ReadinessRoute(ServerClient servers, Optional<String> rpcAddress) {
+    static ReadinessRoute of(AgentConfig config, ServerClient servers) {
+        String address =
+                IpAddresses.withPort(config.addresses().advertise(), config.ports().server());
+        return new ReadinessRoute(
+                servers, config.node().server() ? Optional.of(address) : Optional.empty());
+    }
+
+    void addTo(RouteTable.Builder table) {
+        table.with(RequiredPermission.NOTHING).add("GET", "/v1/agent/ready", _ -> check());
+    }
+
+    ApiResponse check() {
+        if (servers.leader().isEmpty()) {
+            return ApiResponse.text(503, "No cluster leader");
+        }
+        if (rpcAddress.isPresent()) {
+            if (servers.freshness() != Freshness.CURRENT) {
+                return ApiResponse.text(503, "Server has not caught up with the leader");
+            }
+            if (!servers.peers().contains(rpcAddress.get())) {
+                return ApiResponse.text(503, "Server is not a voter");
+            }
+        }
+        return ApiResponse.text(200, "Ready");
+    }
+}

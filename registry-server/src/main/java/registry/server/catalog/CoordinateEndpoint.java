@@ -1,0 +1,49 @@
+package registry.server.catalog;
+
+import java.util.List;
+import registry.api.compat.RequestBodyDecoder;
+import registry.rpc.ApiResponse;
+import registry.rpc.ServerRequest;
+import registry.rpc.acl.Authorizer;
+import registry.rpc.acl.Permission;
+import registry.rpc.acl.Resource;
+import registry.server.rpc.ReadPlan;
+import registry.server.rpc.ServerRoute;
+import registry.server.state.State;
+
+/**
+ * Serves {@code /v1/coordinate} like a Consul cluster that has not measured any network coordinate
+ * yet. Coordinates are never measured, but monitoring tools such as Netdata and Datadog discard all
+ * their other data if these requests fail.
+ */
+public record CoordinateEndpoint() {
+    /** An index key that no command changes, so blocking queries wait until their timeout. */
+    private static final String INDEX_KEY = "coordinates";
+
+    public static final List<ServerRoute<CoordinateEndpoint>> ROUTES =
+            List.of(
+                    ServerRoute.query("/v1/coordinate/nodes", CoordinateEndpoint::nodes),
+                    ServerRoute.query("/v1/coordinate/node/", CoordinateEndpoint::node),
+                    ServerRoute.write("PUT", "/v1/coordinate/update", CoordinateEndpoint::update));
+
+    private ReadPlan nodes(ServerRequest request) {
+        return ReadPlan.of(INDEX_KEY, (_, _) -> List.of());
+    }
+
+    private ReadPlan node(ServerRequest request) {
+        return ReadPlan.of(INDEX_KEY, (_, _) -> ApiResponse.empty(404));
+    }
+
+    /** Discards the coordinate that consul-esm sends after every successful ping. */
+    private ApiResponse update(State state, Authorizer caller, ServerRequest request) {
+        String node =
+                RequestBodyDecoder.read(
+                        request.body(),
+                        body -> {
+                            body.ignore("Segment", "Coord");
+                            return body.text("Node");
+                        });
+        caller.require(Permission.write(Resource.NODE, node));
+        return ApiResponse.empty(200);
+    }
+}
