@@ -27,7 +27,8 @@ final class MembershipObservations {
     /** For each node that is asked: a hundred that answer all the time have no time for gossip. */
     private static final Duration PAUSE = Duration.ofMillis(5);
 
-    private static final Pattern GONE = Pattern.compile("member gone: node=(\\S+)");
+    private static final Pattern GONE =
+            Pattern.compile("gossip member (?:failed|left): node=(\\S+)");
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final Cluster cluster;

@@ -10,14 +10,16 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A UDP message of the failure detector: magic, kind, sender, receiver, target, an address; 60
- * bytes with IPv4.
+ * A UDP message of the failure detector. On the wire it consists of a magic number followed by the
+ * components in order, 60 bytes in total with an IPv4 address.
  *
- * @param receiver the process that it is for, so that a recorded one counts nowhere else and never
- *     again after a restart
- * @param target the process that it is about
- * @param address in a PING_REQ that of the target; in all others that of the first sender, to which
- *     the ACK goes
+ * @param source the process that the message originates from; a relayed ACK keeps the source of the
+ *     original
+ * @param receiver the only process that accepts the message, so that a captured datagram cannot be
+ *     replayed to another node or after a restart
+ * @param target the process being probed or reported
+ * @param address the target's address in a PING_REQ or SUSPECT; otherwise the address of the node
+ *     that started the exchange, to which an ACK is relayed
  */
 record Datagram(Kind kind, UUID source, UUID receiver, UUID target, InetSocketAddress address) {
     static final int MAX_BYTES = 80;
@@ -26,11 +28,14 @@ record Datagram(Kind kind, UUID source, UUID receiver, UUID target, InetSocketAd
     enum Kind {
         HEARTBEAT,
         PING,
-        /** Answers a PING. */
+        /** The response to a PING. */
         ACK,
-        /** Asks the receiver to send a PING to the target. */
+        /** A request for an indirect probe, in which the receiver sends a PING to the target. */
         PING_REQ,
-        /** Tells a server that the target does not answer: updates take longer. */
+        /**
+         * A report to a server that the target is unresponsive. It arrives sooner than a gossiped
+         * update.
+         */
         SUSPECT
     }
 
@@ -49,7 +54,7 @@ record Datagram(Kind kind, UUID source, UUID receiver, UUID target, InetSocketAd
         out.putLong(id.getMostSignificantBits()).putLong(id.getLeastSignificantBits());
     }
 
-    /** Null for whatever is not one of ours. */
+    /** Decodes a datagram, or returns null if it is malformed or belongs to another protocol. */
     static @Nullable Datagram read(byte[] bytes, int length) {
         ByteBuffer in = ByteBuffer.wrap(bytes, 0, length);
         try {

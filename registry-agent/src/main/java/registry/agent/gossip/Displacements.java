@@ -7,13 +7,15 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Records that would replace or redefine a live member, for example with another address.
+ * A holding area for records that would replace or redefine a live member, for example by changing
+ * its address.
  *
  * <p>Any member can send such a record, so it does not take effect immediately:
  *
  * <ol>
  *   <li>The record is held back, and the protocol sends it to the member that it would displace.
- *   <li>If that member is running, it announces a newer record, and the held record is discarded.
+ *   <li>If that member is running, it announces a higher incarnation, and the held record is
+ *       discarded.
  *   <li>Otherwise the held record is applied after a timeout, or as soon as the member has failed.
  * </ol>
  *
@@ -23,7 +25,8 @@ final class Displacements {
     static final long REFUTATION_TIMEOUT_MILLIS = 2_000;
 
     /**
-     * A member whose clock is behind by this much still accepts, and refutes, every held record.
+     * The largest clock lag at which a member still accepts, and can therefore refute, every held
+     * record.
      */
     private static final long MAX_CLOCK_SKEW_MILLIS = Duration.ofDays(365).toMillis();
 

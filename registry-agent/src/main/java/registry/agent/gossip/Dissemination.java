@@ -15,35 +15,51 @@ import registry.agent.gossip.GossipMessage.Envelope;
 import registry.common.util.LruMap;
 
 /**
- * Spreads updates (new versions of members' records) and broadcasts: each member tells its
- * neighbours of itself, passes on to some of them what it sees for the first time, and compares its
- * table with that of one of them now and then.
+ * The component that spreads membership updates (new versions of member records) and broadcasts
+ * through the cluster. It uses three mechanisms:
+ *
+ * <ol>
+ *   <li>A node sends changes to its own record to all of its {@link Neighbors}.
+ *   <li>A node forwards each update or broadcast that it sees for the first time. Updates about
+ *       other members are batched and sent to the node's successor in each ring.
+ *   <li>A node periodically compares its member table with that of a random neighbor, to recover
+ *       lost updates (anti-entropy).
+ * </ol>
+ *
+ * <p>All times are in milliseconds on the {@link LocalClock}. This class is not thread-safe.
  */
 class Dissemination {
-    /** Updates wait for others for so long. */
+    /**
+     * The delay before a received update is forwarded, so that several updates share one message.
+     */
     private static final long SPREAD_DELAY = 50;
 
-    /** Between two messages about members that have joined, of which many may come at once. */
+    /** The minimum interval between batches of non-urgent updates, such as a burst of joins. */
     private static final long SPREAD_INTERVAL = 500;
 
     static final long COMPARE_INTERVAL = 2_000;
 
-    /** While nothing has changed for a while. */
+    /**
+     * The interval between table comparisons once the table has been unchanged for {@link
+     * #IDLE_THRESHOLD_MILLIS}.
+     */
     private static final long RARE_COMPARE_INTERVAL = 10_000;
 
     private static final long SETTLING = 30_000;
 
-    /** Between two answers with the whole table, for each member in it. */
+    /**
+     * The minimum interval between two full-table responses, multiplied by the number of members.
+     */
     private static final long EXCHANGE_INTERVAL = 50;
 
-    /** Broadcasts whose copies are recognized. */
+    /** The number of recent broadcast IDs that are remembered to suppress duplicates. */
     private static final int BROADCASTS = 1_000;
 
     private final LocalNode node;
     private final LocalClock clock;
     private final FailureDetector detector;
 
-    /** What the neighbours are to be told, by the name of the member. */
+    /** The updates that are waiting to be sent to the neighbors, by member name. */
     private final Map<String, MemberRecord> updates = new LinkedHashMap<>();
 
     private long spreadAt = ProbeTarget.NEVER;
@@ -53,13 +69,17 @@ class Dissemination {
     private long nextComparison;
     private long nextExchange = Long.MIN_VALUE;
 
-    /** The table's digest when it was last looked at, and since when it is that. */
+    /**
+     * The table digest at the last periodic comparison. The next field holds the time when it last
+     * changed.
+     */
     private long settled;
 
     private long settledAt;
 
     /**
-     * @param detector knows the neighbours
+     * Creates the component for {@code node}, whose current neighbors are provided by {@code
+     * detector}.
      */
     Dissemination(LocalNode node, FailureDetector detector) {
         this.node = node;
@@ -69,14 +89,20 @@ class Dissemination {
         settledAt = clock.now();
     }
 
-    /** When {@link #spread} has to be called. */
+    /**
+     * Returns the time at which {@link #flush} is due, or {@link ProbeTarget#NEVER} if no update is
+     * pending.
+     */
     long spreadAt() {
         return spreadAt;
     }
 
-    // Messages
+    // Sending messages
 
-    /** Sends a message that only the node of this record accepts. */
+    /**
+     * Sends a message that only the node with the ID in {@code to} accepts. Does nothing if {@code
+     * to} is null.
+     */
     void tell(@Nullable MemberRecord to, GossipMessage message) {
         InetSocketAddress address = to == null ? null : to.at();
         if (to != null && address != null) {
@@ -90,7 +116,7 @@ class Dissemination {
         tell(to, GossipMessage.of(node.record(), clock.upMillis(), members));
     }
 
-    /** Requests a member's whole table. */
+    /** Requests a member's full table. */
     void greet(MemberRecord to) {
         tell(to, hello());
     }
@@ -99,7 +125,7 @@ class Dissemination {
         return GossipMessage.hello(node.record(), clock.upMillis());
     }
 
-    /** Contacts a seed, and either requests its whole table or only compares digests. */
+    /** Contacts a seed, and either requests its full table or only compares digests. */
     void contact(Seed seed, boolean wantsTable) {
         GossipMessage message = wantsTable ? hello() : comparison(0, List.of());
         node.act(
@@ -110,7 +136,10 @@ class Dissemination {
                                 : message.to(List.of(seed.nodeId()))));
     }
 
-    /** Tells the sender of a join request which node it has reached. */
+    /**
+     * Responds to a join request with this node's record, so that the sender learns which node it
+     * has reached.
+     */
     void respondToJoin(MemberRecord to, String joinAddress) {
         var response = GossipMessage.of(node.record(), clock.upMillis(), List.of());
         node.act(
@@ -120,10 +149,10 @@ class Dissemination {
     }
 
     /**
-     * Sends a message to all neighbors if it has its sender's own record, and otherwise to the next
-     * neighbor in each ring.
+     * Sends a message to all neighbors if it includes its originator's record, and otherwise only
+     * to the successor in each ring.
      *
-     * @param from the process that sent the message to this node, which is left out
+     * @param from the process from which the message was received, which is skipped; may be null
      */
     void tellNeighbours(GossipMessage message, @Nullable UUID from) {
         List<ProbeTarget> receivers =
@@ -139,7 +168,10 @@ class Dissemination {
         }
     }
 
-    /** Tells the servers at once that a process is suspect: updates take longer. */
+    /**
+     * Reports an unresponsive process directly to all live servers, which is faster than gossiping
+     * the update.
+     */
     void tellServers(ProbeTarget suspect) {
         for (MemberRecord member : node.table.all()) {
             InetSocketAddress to = member.at();
@@ -158,8 +190,11 @@ class Dissemination {
     // Updates and broadcasts
 
     /**
-     * @param from who has told this node; null for its own finding
-     * @param canWait for others like it; a death and its refutation must not
+     * Queues an update for the next {@link #flush}.
+     *
+     * @param from the process that sent the update, or null if it originates from this node
+     * @param canWait whether the update may be delayed for batching; false for failures and
+     *     refutations
      */
     void add(MemberRecord update, @Nullable UUID from, boolean canWait) {
         updates.put(update.name(), update);
@@ -176,7 +211,10 @@ class Dissemination {
         spreadAt = ProbeTarget.NEVER;
     }
 
-    /** Something for all members, which each passes on when it sees it for the first time. */
+    /**
+     * Forwards a broadcast to the neighbors and, if it came from another node, delivers it locally.
+     * Ignores duplicates and messages that are not broadcasts.
+     */
     void broadcast(UUID from, GossipMessage message) {
         String name = message.broadcast();
         if (name == null
@@ -191,9 +229,12 @@ class Dissemination {
         }
     }
 
-    // Comparisons
+    // Table comparisons (anti-entropy)
 
-    /** Compares tables with a random neighbour. Skipped while this node's table is changing. */
+    /**
+     * Compares tables with a random neighbor if a comparison is due. Skips the comparison while
+     * this node's table is still changing.
+     */
     void tick() {
         long now = clock.now();
         if (now < nextComparison) {

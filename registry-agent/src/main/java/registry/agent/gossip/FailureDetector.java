@@ -10,37 +10,72 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import registry.agent.gossip.Datagram.Kind;
 import registry.rpc.membership.MembershipView.State;
 
 /**
- * Finds out which processes have failed: of the {@link Neighbors} of this node, and of those that
- * others suspect. A process is alive while its heartbeats (datagrams) or any other messages arrive.
- * One that is silent, or whose connection ended, is suspect. It is pinged by UDP, directly and
- * through its other neighbours, and by TCP. It has failed when it answers nobody for longer than a
- * restart takes.
+ * The failure detector, which monitors this node's {@link Neighbors} continuously and other
+ * processes while they are suspected.
+ *
+ * <pre>
+ *          2 s of silence, connection lost,
+ *          or reported by another member                  timeout
+ * healthy ----------------------------------&gt; suspect ------------&gt; failed
+ *         &lt;----------------------------------
+ *                    any message
+ * </pre>
+ *
+ * <ol>
+ *   <li>Each node sends a UDP heartbeat to its neighbors every 800 ms. Any message from a process
+ *       counts as a sign of life.
+ *   <li>A suspect is probed every 200 ms with a UDP ping. After the first rounds, its other
+ *       neighbors are also requested to ping it (an indirect probe), in case only the direct path
+ *       is broken. Every third round adds a TCP ping, in case UDP is blocked.
+ *   <li>A suspect fails after 6.2 seconds of silence, so that an outage of up to five seconds is
+ *       tolerated.
+ *   <li>If the suspect's host refuses connections, the agent may be restarting, and the timeout is
+ *       10 seconds. A refused connection means immediate failure, however, if the member is
+ *       leaving, if another process claims its name, or if it was reported as failed and this node
+ *       has never heard from it.
+ * </ol>
+ *
+ * <p>{@link #tick} returns the failed processes, and {@link MembershipProtocol} updates their
+ * records. All times are in milliseconds on the {@link LocalClock}. This class is not thread-safe.
  */
 class FailureDetector {
+    private static final Logger log = LoggerFactory.getLogger(FailureDetector.class);
     private static final long HEARTBEAT_INTERVAL = 800;
 
-    /** How long a process is silent before it is probed. */
+    /** How long a process may be silent before it is probed. */
     static final long SILENCE = 2_000;
 
     private static final long PROBE_INTERVAL = 200;
 
     /**
-     * A process that is silent for so long has failed. One that was away for five seconds is not:
-     * its last heartbeat came before, and the answer to a probe comes after them.
+     * How long a process may be silent before it has failed. A five-second outage must be
+     * tolerated, so the timeout also covers the heartbeat interval before the outage and the probe
+     * after it.
      */
     private static final long FAILURE = 5_000 + HEARTBEAT_INTERVAL + 2 * PROBE_INTERVAL;
 
-    /** The same while its machine refuses connections, as during a restart. */
+    /**
+     * The failure timeout while the host of the process refuses connections, as it does during an
+     * agent restart.
+     */
     private static final long FAILURE_REFUSED = 10_000;
 
-    /** The same for one that others have probed; a heartbeat comes by then, or a refutation. */
+    /**
+     * The failure timeout for a process that another member has already probed and reported. It is
+     * long enough for a heartbeat or a refutation to arrive.
+     */
     static final long PROBE_REPORTED = HEARTBEAT_INTERVAL + 100;
 
-    /** A process may still answer while it ends, so it is probed only after this time. */
+    /**
+     * The delay between losing a connection and the first probe, because a process can still
+     * respond while it is exiting.
+     */
     private static final long ENDING = 60;
 
     /** How long a neighbor's heartbeats must be missing before its responses to pings count. */
@@ -68,18 +103,18 @@ class FailureDetector {
         this.at = Objects.requireNonNull(node.record().at());
     }
 
-    /** When the next {@link #tick} has to come at the latest. */
+    /** Returns the latest time at which {@link #tick} must be called next. */
     long wakeAt() {
         return wakeAt;
     }
 
-    // Who is watched
+    // Monitored processes
 
     /**
-     * Makes these the neighbours; of the others only suspects stay, until another process has their
-     * place.
+     * Replaces the set of neighbors. Other processes remain monitored only while they are suspects
+     * and still in the member table.
      *
-     * @return the new ones
+     * @return the processes that have just become neighbors
      */
     List<ProbeTarget> watch(Neighbors neighbours) {
         peers.values().forEach(peer -> peer.isNeighbour = neighbours.all().containsKey(peer.id));
@@ -117,10 +152,11 @@ class FailureDetector {
     }
 
     /**
-     * Probes a process that others call failed. They have waited for it, so this node waits only if
-     * it has heard of that process itself.
+     * Starts probing a process that another member has reported as failed. The reporter has already
+     * waited for the failure timeout, so the full timeout applies only if this node has itself
+     * heard from the process.
      *
-     * @return false if it is suspect here already
+     * @return whether the process was not already a suspect
      */
     boolean suspect(MemberRecord record) {
         ProbeTarget peer = peer(record);
@@ -136,7 +172,10 @@ class FailureDetector {
         return isNew;
     }
 
-    /** Probes a process whose name or ID another one has, which is no proof of its end. */
+    /**
+     * Starts probing a process whose name or node ID is claimed by another process. The claim alone
+     * does not prove that it has exited.
+     */
     void dispute(MemberRecord record) {
         ProbeTarget peer = peer(record);
         if (peer != null) {
@@ -145,7 +184,10 @@ class FailureDetector {
         }
     }
 
-    /** Nobody else suspects the process any more; that of a neighbour goes by what it does here. */
+    /**
+     * Stops probing a process after its record has changed. A neighbor is not affected, because its
+     * state depends only on this node's own observations.
+     */
     void endSuspicion(UUID process) {
         peers.values().removeIf(peer -> !peer.isNeighbour && peer.id.equals(process));
     }
@@ -158,9 +200,9 @@ class FailureDetector {
     // Heartbeats and probes
 
     /**
-     * Sends heartbeats and probes suspects.
+     * Sends the heartbeats and probes that are due.
      *
-     * @return those that have failed, which are no longer watched
+     * @return the processes that have failed, which are no longer monitored
      */
     List<ProbeTarget> tick() {
         sendHeartbeats();
@@ -210,9 +252,15 @@ class FailureDetector {
     private void probe(ProbeTarget peer) {
         long now = clock.now();
         if (!peer.isProbed) {
+            log.debug(
+                    "probing suspect member: node={} address={} silent_millis={}",
+                    peer.name,
+                    peer.at,
+                    now - peer.aliveAt);
             peer.isProbed = true;
             peer.nextProbe = now;
-            // Who is only silent is not asked over TCP at first.
+            // Round 0 is a TCP ping only. A process that is merely silent skips it and starts with
+            // UDP.
             peer.probes = peer.suspectAt == ProbeTarget.NEVER ? 1 : 0;
         }
         if (now < peer.nextProbe) {
@@ -229,11 +277,16 @@ class FailureDetector {
             }
         }
         if (round == 0 || round % 3 == 2) {
-            node.act(new ProtocolAction.Ping(peer.at, true)); // UDP may be blocked
+            node.act(
+                    new ProtocolAction.Ping(
+                            peer.at, true)); // TCP is tried too, because UDP may be blocked.
         }
     }
 
-    /** Other neighbours of a process, which may reach it; of one that all probe only two. */
+    /**
+     * Selects other neighbors of the target to probe it indirectly. At most two are used if the
+     * target is not this node's neighbor, because several nodes are probing it already.
+     */
     private List<MemberRecord> helpers(ProbeTarget peer) {
         return node.some(
                 peer.isNeighbour ? Neighbors.ALL : 2,
@@ -241,7 +294,10 @@ class FailureDetector {
                 helper -> !helper.process().equals(node.id()));
     }
 
-    /** Whether a process has been away for too long, or will not come back. */
+    /**
+     * Returns whether a process has exceeded its failure timeout or is known to have exited
+     * permanently.
+     */
     private boolean hasFailed(ProbeTarget peer) {
         long now = clock.now();
         return peer.hasEnded
@@ -249,17 +305,20 @@ class FailureDetector {
                 || now - peer.aliveAt >= FAILURE_REFUSED;
     }
 
-    /** Whether the machine of a process answers in its place. */
+    /**
+     * Returns whether the host of a process has recently refused a connection, which means that the
+     * host is up and the agent is not.
+     */
     boolean isRefused(ProbeTarget peer) {
         return clock.now() - peer.refusedAt < SILENCE;
     }
 
-    // What arrives
+    // Incoming events
 
     /**
-     * A message of a process has arrived.
+     * Records that a message from a process has arrived, which clears any suspicion.
      *
-     * @return whether it is a neighbour whose connection had ended
+     * @return whether the process is a neighbor whose connection had been lost
      */
     boolean onAlive(UUID process) {
         long now = clock.now();
@@ -270,7 +329,10 @@ class FailureDetector {
         peer.aliveAt = now;
         peer.wasHeard = true;
         if (peer.suspectAt != ProbeTarget.NEVER && now < peer.suspectAt) {
-            return false; // sent before the connection ended
+            return false; // The message may have been sent before the connection was lost.
+        }
+        if (peer.isProbed) {
+            log.debug("suspect member responded: node={} address={}", peer.name, peer.at);
         }
         peer.suspectAt = ProbeTarget.NEVER;
         peer.isProbed = false;
@@ -285,8 +347,8 @@ class FailureDetector {
     }
 
     /**
-     * A process has answered a ping, which it gets when its heartbeats do not come. Its answers may
-     * pass a firewall that stops them.
+     * Records a response to a ping and checks whether UDP is blocked. A stateful firewall may let
+     * responses through while it drops heartbeats, so only heartbeats prove that UDP works.
      */
     void onAck(UUID process) {
         ProbeTarget peer = peers.get(process);
@@ -311,8 +373,9 @@ class FailureDetector {
     }
 
     /**
-     * Nobody listens on a port. So its machine lives, and the process may be restarting: only one
-     * that leaves, or whose name another one has, does not come back.
+     * Records a refused connection, which shows that the host is up but no agent is listening. The
+     * agent may be restarting, so it fails immediately only if it is leaving or {@link
+     * ProbeTarget#failsWhenRefused} is set.
      */
     void onRefused(InetSocketAddress by) {
         for (ProbeTarget peer : peers.values()) {
@@ -331,7 +394,7 @@ class FailureDetector {
                 .isPresent();
     }
 
-    /** A datagram for this process. */
+    /** Handles a datagram that is addressed to this process. */
     void onDatagram(Datagram datagram, InetSocketAddress from) {
         UUID source = datagram.source();
         UUID target = datagram.target();
@@ -365,16 +428,19 @@ class FailureDetector {
                     ack(source, target, asker);
                 }
             }
-            case SUSPECT -> {} // MembershipProtocol has taken it
+            case SUSPECT -> {} // MembershipProtocol handles this kind.
         }
     }
 
-    /** Sends an answer to the member that has asked first. */
+    /** Sends an ACK to the member that requested an indirect probe. */
     private void ack(UUID source, UUID target, InetSocketAddress asker) {
         member(asker).ifPresent(to -> send(Kind.ACK, source, to.process(), target, asker, asker));
     }
 
-    /** Nothing is sent on to an address that is no member's. */
+    /**
+     * Returns the member at an address. Datagrams are relayed only to the addresses of known
+     * members.
+     */
     private Optional<MemberRecord> member(InetSocketAddress address) {
         return node.table.all().stream().filter(member -> address.equals(member.at())).findFirst();
     }

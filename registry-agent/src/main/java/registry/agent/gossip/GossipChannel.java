@@ -7,19 +7,19 @@ import org.jgroups.stack.ProtocolStack;
 import registry.agent.gossip.encryption.GossipSockets;
 
 /**
- * The JGroups channel that all agents of a cluster are members of. Its stack is {@link GossipTcp}
- * and {@link GossipEventLoop}. No view of a group comes down that stack: the transport would close
- * all connections to others.
+ * The JGroups channel that connects the agents of a cluster. Its protocol stack consists only of
+ * {@link GossipTcp} and {@link GossipEventLoop}. No JGroups view is ever passed down the stack,
+ * because the transport would close its connections to all nodes outside the view.
  */
 final class GossipChannel extends JChannel {
     static final String CLUSTER = "registry";
 
     /**
-     * JGroups' own constructor also looks for defaults of each field, by reflection. That takes
-     * longer than all else that it does.
+     * Builds the protocol stack by hand. The standard JGroups constructor looks up the default of
+     * every field by reflection, which takes most of its running time.
      *
-     * @param process the address of this member
-     * @param above SWIM, except in tests
+     * @param process the ID of this process, which is used as its JGroups address
+     * @param upperProtocol the layer above the transport; a {@link GossipEventLoop} except in tests
      */
     GossipChannel(GossipConfig config, UUID process, GossipSockets sockets, Protocol above)
             throws Exception {

@@ -11,13 +11,14 @@ import registry.agent.config.AgentConfig;
 import registry.rpc.encryption.Keyring;
 
 /**
- * Configuration of gossip.
+ * The gossip configuration of this node.
  *
- * @param bindAddress where the port is opened; the wildcard means every interface
- * @param advertiseAddress told to the others
- * @param rpcPort port of the server, 0 on a client agent
- * @param memory file for the addresses of the last view; null keeps none
- * @param keyring encrypts gossip
+ * @param bindAddress the address to listen on; the wildcard address means all interfaces
+ * @param advertiseAddress the address at which other members reach this node
+ * @param rpcPort the server RPC port, or 0 on a client agent
+ * @param memberFile the file that stores the last known members across restarts, or null to store
+ *     nothing
+ * @param keyring the gossip encryption keys
  */
 public record GossipConfig(
         String nodeId,
@@ -32,7 +33,10 @@ public record GossipConfig(
         @Nullable Path memory,
         Keyring keyring) {
     /**
-     * @param tags of this node, by which the others know what it is
+     * Derives the gossip configuration from the agent configuration.
+     *
+     * @param tags the tags that describe this node to other members, such as its role and
+     *     datacenter
      */
     public static GossipConfig of(
             AgentConfig config,
@@ -54,7 +58,7 @@ public record GossipConfig(
                 keyring);
     }
 
-    /** Whether an address is this node's own gossip port. */
+    /** Returns whether an address refers to this node's gossip port. */
     boolean isSelf(InetSocketAddress other) {
         return other.getPort() == port
                 && (advertiseAddress.equals(other.getAddress())

@@ -23,15 +23,15 @@ import registry.api.json.Json;
 import registry.common.os.ListenException;
 
 /**
- * The layer of the JGroups stack above {@link GossipTcp}, in the place of JGroups' own group
- * membership. {@link MembershipProtocol} decides what it does: the thread {@code gossip} passes it
- * what arrives, one by one, and ticks in time.
+ * The JGroups protocol layer that runs {@link MembershipProtocol} on top of {@link GossipTcp},
+ * replacing the JGroups group membership service. A single thread, {@code gossip}, passes queued
+ * events and timer ticks to the protocol one at a time and executes the resulting actions.
  */
 final class GossipEventLoop extends Protocol {
-    /** The maximum size of the received messages that wait for the protocol's thread. */
+    /** The maximum total size of the received messages that are queued for the event loop. */
     private static final int MAX_QUEUED_BYTES = 2 * GossipTcp.MAX_BYTES;
 
-    /** The approximate memory that a queued input needs in addition to its content. */
+    /** The approximate memory that a queued event needs in addition to its content. */
     private static final int INPUT_OVERHEAD_BYTES = 256;
 
     private final Semaphore queueSpace = new Semaphore(MAX_QUEUED_BYTES, true);
@@ -43,13 +43,17 @@ final class GossipEventLoop extends Protocol {
     private volatile @Nullable Thread thread;
 
     /**
-     * @param arrived by {@link #now}
-     * @param bytes the queue space to release after the input has been processed
+     * A queued event.
+     *
+     * @param arrived the arrival time, as returned by {@link GossipEventLoop#now}
+     * @param bytes the queue space to release after the event has been processed
      */
     private record Task(long arrived, ProtocolEvent input, int bytes) {}
 
     /**
-     * @param agent takes the outputs that are not for the network; must not block
+     * Creates the event loop without starting it.
+     *
+     * @param agent the consumer of the actions that are not network operations; must not block
      */
     GossipEventLoop(
             GossipConfig config,
@@ -60,23 +64,23 @@ final class GossipEventLoop extends Protocol {
         this.agent = agent;
     }
 
-    /** The clock of {@link MembershipProtocol}. */
+    /** Returns the monotonic time in milliseconds that drives {@link MembershipProtocol}. */
     static long now() {
         return System.nanoTime() / 1_000_000;
     }
 
-    /** The ID of a process, which is its address in JGroups. */
+    /** Converts a JGroups address to the process ID that it represents. */
     private static UUID process(Address address) {
         var id = (org.jgroups.util.UUID) address;
         return new UUID(id.getMostSignificantBits(), id.getLeastSignificantBits());
     }
 
-    // Life
+    // Lifecycle
 
     /**
-     * Returns when this node is a member.
+     * Opens the UDP socket, runs the first protocol tick, and starts the event loop thread.
      *
-     * @throws ListenException when another program has the port for datagrams
+     * @throws ListenException if the UDP port cannot be bound
      */
     @Override
     public void start() throws ListenException {
@@ -105,7 +109,8 @@ final class GossipEventLoop extends Protocol {
             if (tasks.isEmpty()) {
                 LockSupport.parkNanos(MILLISECONDS.toNanos(membership.wakeAt() - now()));
             }
-            // All messages that have arrived count before a tick decides who is silent.
+            // Process the messages that have already arrived before the tick, so that their
+            // senders are not considered silent.
             long began = now();
             Task task = tasks.poll();
             while (task != null) {
@@ -125,17 +130,21 @@ final class GossipEventLoop extends Protocol {
                 try {
                     act(output);
                 } catch (RuntimeException e) {
-                    log.warn("gossip output failed: output=" + output, e);
+                    log.warn("failed to execute gossip action: action=" + output, e);
                 }
             }
         } catch (RuntimeException e) {
-            log.error("gossip input failed: type=" + input.getClass().getSimpleName(), e);
+            log.error(
+                    "failed to process gossip event: type=" + input.getClass().getSimpleName(), e);
         }
     }
 
-    // What arrives
+    // Incoming events
 
-    /** Queues an input; before {@link #start}, too. Heartbeats can wait for the next tick. */
+    /**
+     * Queues an event without blocking. May be called from any thread, even before {@link #start}.
+     * A heartbeat does not wake the event loop and is processed before the next tick.
+     */
     void accept(ProtocolEvent input) {
         enqueue(input, 0);
     }
@@ -155,7 +164,10 @@ final class GossipEventLoop extends Protocol {
         }
     }
 
-    /** Queues a message. While the queue is full, this blocks the connection that sent it. */
+    /**
+     * Queues a TCP message. Applies backpressure by blocking the connection's reader while the
+     * queue is full.
+     */
     @Override
     public @Nullable Object up(Message message) {
         int bytes = message.getLength() + INPUT_OVERHEAD_BYTES;
@@ -174,7 +186,9 @@ final class GossipEventLoop extends Protocol {
             enqueue(decode(from, message), bytes);
         } catch (RuntimeException e) {
             queueSpace.release(bytes);
-            log.warn("unreadable gossip message: from=%s bytes=%d", from, message.getLength());
+            log.warn(
+                    "unreadable gossip message: from=%s bytes=%d",
+                    from, message.getLength(), e.getClass().getSimpleName());
         }
         return null;
     }
@@ -202,7 +216,7 @@ final class GossipEventLoop extends Protocol {
         return null;
     }
 
-    // What is sent
+    // Outgoing actions
 
     private void act(ProtocolAction output) {
         switch (output) {
@@ -218,12 +232,12 @@ final class GossipEventLoop extends Protocol {
         }
     }
 
-    /** Only after {@link #start}. */
+    /** Returns the UDP transport. Must not be called before {@link #start}. */
     GossipUdp datagrams() {
         return Objects.requireNonNull(datagrams);
     }
 
-    /** Does not block. Any thread may call it. */
+    /** Sends a message over TCP without blocking. May be called from any thread. */
     void tell(List<InetSocketAddress> to, GossipMessage message) {
         byte[] body = Json.write(message);
         to.forEach(each -> send(each, body));

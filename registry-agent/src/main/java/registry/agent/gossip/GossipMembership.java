@@ -49,9 +49,12 @@ import registry.common.os.DurableFiles;
 import registry.common.os.ListenException;
 
 /**
- * Gossip as the rest of the agent sees it: a member of the {@link GossipChannel}. Before it is
- * opened nobody is known; what is published, and who listens, holds from then on, and what needs
- * the others waits for it.
+ * The agent's {@link Membership} implementation, which runs {@link MembershipProtocol} over a
+ * {@link GossipChannel}.
+ *
+ * <p>No members are known before {@link #open}. Listeners can be added and facts can be published
+ * earlier, and they take effect when gossip starts. Operations that involve other members, such as
+ * {@link #join} and {@link #leave}, block until {@code open} has finished.
  */
 public final class GossipMembership implements Membership {
     private static final Logger log = LoggerFactory.getLogger(GossipMembership.class);
@@ -59,19 +62,20 @@ public final class GossipMembership implements Membership {
     private static final long LEAVE_MILLIS = 5_000;
 
     /**
-     * Between the first two attempts to join. The time doubles until it is {@code retry_interval}:
-     * agents that start together do not all listen at once.
+     * The initial backoff between join attempts, which doubles up to {@code retry_interval}. It is
+     * short because agents that start together do not all begin listening at the same moment.
      */
     private static final long FIRST_RETRY_MILLIS = 1_000;
 
-    /** The longest pause between join attempts while this agent knows no other live server. */
+    /**
+     * The maximum backoff between join attempts while this agent knows no other live member, or is
+     * a client that knows no live server.
+     */
     private static final long ALONE_RETRY_MILLIS = 8_000;
 
     private static final long JOIN_NANOS = 5_000_000_000L;
 
-    /**
-     * The time that the startup waits for a server to acknowledge this node's first announcement.
-     */
+    /** How long startup waits for a server to acknowledge this node's first announcement. */
     private static final long ANNOUNCE_TIMEOUT_MILLIS = 1_000;
 
     private final GossipConfig config;
@@ -102,13 +106,19 @@ public final class GossipMembership implements Membership {
     /** The current join addresses, each with the node that last responded there, if any. */
     private final Map<String, Optional<MemberRecord>> joinResponses = new ConcurrentHashMap<>();
 
-    /** When the join addresses were last contacted, by {@link GossipEventLoop#now}. */
+    /** The time when the seeds were last contacted, as returned by {@link GossipEventLoop#now}. */
     private volatile long lastJoinAttempt;
 
-    /** Whether the listeners know of the last change; many changes may come at once. */
+    /**
+     * Whether the listeners have been notified of the latest change. Used to coalesce bursts of
+     * changes.
+     */
     private final AtomicBoolean changeTold = new AtomicBoolean(true);
 
-    /** Saves the members' addresses. While the disk hangs, only the newest task stays queued. */
+    /**
+     * The executor that saves the member addresses. If the disk stalls, only the newest task stays
+     * queued.
+     */
     private final ExecutorService memberFileWriter =
             new ThreadPoolExecutor(
                     0,
@@ -119,12 +129,18 @@ public final class GossipMembership implements Membership {
                     Thread.ofPlatform().daemon().name("gossip-member-file").factory(),
                     new ThreadPoolExecutor.DiscardOldestPolicy());
 
-    /** Notifies listeners and schedules join retries. Its tasks must not wait for the disk. */
+    /**
+     * The executor that notifies listeners and schedules join retries. Its tasks must not block on
+     * disk I/O.
+     */
     private final ScheduledExecutorService chores =
             Executors.newSingleThreadScheduledExecutor(
                     Thread.ofPlatform().daemon().name("gossip-chores").factory());
 
-    /** Reads the last known members; {@link #open} opens the port. */
+    /**
+     * Loads the last known members from disk. The gossip port is not bound until {@link #open} is
+     * called.
+     */
     public GossipMembership(GossipConfig config) {
         this.config = config;
         this.options = config.options();
@@ -170,21 +186,22 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Whether addresses of other members are known, from the configuration or from before the last
-     * stop.
+     * Returns whether addresses of other members are known from the configuration or from the
+     * previous run.
      */
     public boolean seeks() {
         return seeds.hasOthers();
     }
 
-    // Opening
+    // Startup
 
     /**
-     * Opens the port, learns the members of the cluster, and checks this node's name. Other members
-     * do not see this node before {@link #announce}.
+     * Binds the gossip port, learns the members of the cluster, and blocks until this node's name
+     * has been checked for conflicts. Other members do not see this node before {@link #announce}.
      *
-     * @throws IOException when the port can't be opened, when nobody of {@code startJoin} answers,
-     *     and when a member that is alive has this node's name or id; the message is for the user
+     * @throws IOException if the port cannot be bound, if no {@code start_join} address can be
+     *     joined, or if a live member has this node's name or ID. The message is suitable for the
+     *     user.
      */
     public void open() throws IOException {
         try {
@@ -199,10 +216,12 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Opens on a thread of its own: finding the others takes seconds when all have just begun, and
-     * a server that knows its peers from its disk, or has none, need not wait for it.
+     * Runs {@link #open} on a background thread. Finding other members can take seconds when all
+     * agents start together, and a server that has its Raft peers on disk, or has no peers, does
+     * not need to wait.
      *
-     * @throws IOException when the port is taken, before anything is written for a cluster
+     * @throws IOException if the TCP port cannot be bound. This is checked synchronously, so that
+     *     startup fails before any cluster state is written.
      */
     public void openInBackground() throws IOException {
         requirePort();
@@ -214,7 +233,7 @@ public final class GossipMembership implements Membership {
                             try {
                                 open();
                             } catch (IOException | RuntimeException e) {
-                                log.debug("gossip not opened", e);
+                                log.debug("failed to start gossip in the background", e);
                             }
                         });
         synchronized (closing) {
@@ -223,9 +242,9 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Waits for {@link #openInBackground}.
+     * Blocks until the startup that {@link #openInBackground} began has finished.
      *
-     * @throws IOException as {@link #open}
+     * @throws IOException for the same reasons as {@link #open}
      */
     public void awaitOpened() throws IOException {
         try {
@@ -251,9 +270,9 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * * Says why the port can't be opened, which JGroups does not.
+     * Checks that the TCP gossip port can be bound. JGroups does not report why binding fails.
      *
-     * @throws ListenException when another program has it, or this machine has no such address
+     * @throws ListenException if the port is in use or the bind address does not exist on this host
      */
     private void requirePort() throws ListenException {
         InetAddress address = config.bindAddress();
@@ -278,9 +297,9 @@ public final class GossipMembership implements Membership {
         } catch (ListenException e) {
             throw e;
         } catch (Exception e) {
-            close(); // it may have the port itself
+            close(); // This releases the port in case the channel has bound it.
             requirePort();
-            throw new IOException("gossip does not start: " + e, e);
+            throw new IOException("failed to start gossip: " + e, e);
         }
         joinAgain(FIRST_RETRY_MILLIS);
         if (options.retryMax() > 0 && !options.retryJoin().isEmpty()) {
@@ -288,7 +307,8 @@ public final class GossipMembership implements Membership {
                     () -> {
                         if (!nameConflict.hasMetOthers()) {
                             fatal.complete(
-                                    "max join retry exhausted: nobody of retry_join has answered");
+                                    "max join retry exhausted: no retry_join address responded; check the "
+                                            + "addresses or increase retry_max");
                         }
                     },
                     options.retryInterval().toMillis() * options.retryMax());
@@ -296,9 +316,9 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Contacts the seeds with exponential backoff up to {@code retry_interval}, and remembers the
-     * current members. The backoff is limited while no other server is alive, so that replaced
-     * servers are found quickly.
+     * Contacts the seeds with exponential backoff up to {@code retry_interval}, and saves the
+     * current members. The backoff is capped while this node is alone or is a client without a live
+     * server, so that replaced servers are found quickly.
      */
     private void joinAgain(long backoffMillis) {
         List<MemberRecord> others =
@@ -375,9 +395,9 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * * Returns how many of the addresses do not belong to another datacenter.
+     * Returns the number of joined addresses that do not belong to another datacenter.
      *
-     * @throws ApiException with Consul's message if all of them do
+     * @throws ApiException with Consul's message if all addresses belong to another datacenter
      */
     private int requireSameDatacenter(List<Seed> joined) {
         List<String> errors = new ArrayList<>();
@@ -429,7 +449,7 @@ public final class GossipMembership implements Membership {
         }
     }
 
-    // What the protocol wants
+    // Protocol actions
 
     private void act(ProtocolAction.ForAgent output) {
         switch (output) {
@@ -458,8 +478,7 @@ public final class GossipMembership implements Membership {
             case ProtocolAction.Announced _ -> announced.complete(null);
             case ProtocolAction.Left left -> hasLeft.complete(null);
             case ProtocolAction.GiveUp why -> fatal.complete(why.reason());
-            case ProtocolAction.Log line when line.isError() -> log.error("{}", line.line());
-            case ProtocolAction.Log line -> log.info("{}", line.line());
+            case ProtocolAction.Log entry -> log.atLevel(entry.level()).log("{}", entry.line());
         }
     }
 
@@ -472,7 +491,7 @@ public final class GossipMembership implements Membership {
         try {
             chores.schedule(chore, millis, MILLISECONDS);
         } catch (RejectedExecutionException closed) {
-            log.trace("event after close");
+            log.trace("ignoring gossip task scheduled after shutdown");
         }
     }
 
@@ -505,7 +524,10 @@ public final class GossipMembership implements Membership {
         return table.shown().stream().map(MemberRecord::peer).toList();
     }
 
-    /** The catalog has no gossip ports, so a node without a member record must use this node's. */
+    /**
+     * Sends an {@link IdentityProbe} to a catalog node. The catalog does not store gossip ports, so
+     * a node without a member record is assumed to use the same port as this node.
+     */
     @Override
     public ProbeResult probe(Node target) {
         int port = table.find(target.node()).map(MemberRecord::port).orElse(config.port());
@@ -516,7 +538,8 @@ public final class GossipMembership implements Membership {
             return ProbeResult.NOT_FOUND;
         }
         IdentityProbe.Identity expected = identityInThisCluster(target.id());
-        // The port in a member record may be forged, so the usual port is tried as well.
+        // The port in a member record may be forged, so this node's configured port is tried as
+        // well.
         if (port != config.port()
                 && IdentityProbe.send(
                                 new InetSocketAddress(host, config.port()),
@@ -565,7 +588,7 @@ public final class GossipMembership implements Membership {
         fatal.thenAccept(listener);
     }
 
-    // Coming and going
+    // Joining and leaving
 
     @Override
     public int join(List<String> addresses) {
@@ -573,7 +596,8 @@ public final class GossipMembership implements Membership {
         List<Seed> reachable = dialer.all(addresses);
         reachable.forEach(seed -> joinResponses.put(seed.addressText(), Optional.empty()));
         protocol.accept(new ProtocolEvent.Seeds(reachable));
-        // Consul's join returns when the members are known; so does this, within a limit.
+        // Like Consul, return only after the joined nodes are in the member list, but limit the
+        // wait.
         long deadline = System.nanoTime() + JOIN_NANOS;
         while (System.nanoTime() < deadline && !reachable.stream().allMatch(this::isJoinFinished)) {
             LockSupport.parkNanos(20_000_000);
@@ -643,17 +667,17 @@ public final class GossipMembership implements Membership {
         return connectivity;
     }
 
-    /** What this node says of itself. */
+    /** Returns this node's current member record. */
     MemberRecord ownRecord() {
         return table.find(config.nodeName()).orElse(first);
     }
 
-    /** For tests: what this node knows. */
+    /** Returns the member table. Visible for testing. */
     MemberTable table() {
         return table;
     }
 
-    /** For tests: its part of the JGroups stack. */
+    /** Returns the event loop. Visible for testing. */
     GossipEventLoop protocol() {
         return protocol;
     }
@@ -665,7 +689,7 @@ public final class GossipMembership implements Membership {
                 try {
                     closing.pop().close();
                 } catch (Exception e) {
-                    log.debug("gossip not closed cleanly: error={}", e.toString());
+                    log.debug("failed to close gossip resource: error=\"{}\"", e.toString());
                 }
             }
         }

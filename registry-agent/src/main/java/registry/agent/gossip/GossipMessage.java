@@ -7,17 +7,18 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
 
 /**
- * What members tell each other; JSON on the wire.
+ * A message between members, sent as JSON over TCP.
  *
- * @param self what the sender says of itself
- * @param upMillis for how long the sender has run
- * @param members what the sender knows of all
- * @param ask the receiver is to answer with its record, or with all if {@code self} is new to it
- * @param event fired by a user
- * @param keyringAsk what the receiver is to do with its keyring
- * @param keyringAnswer what has become of it
- * @param comparison whether sender and receiver know the same
- * @param envelope the intended receivers; null for any receiver
+ * @param self the record of the member that created the message, or null if it is omitted
+ * @param upMillis the uptime of that member's process, which is used to resolve name conflicts
+ * @param members records of other members
+ * @param ask whether the sender requests the receiver's full member table, or only the receiver's
+ *     record if {@code self} is not the sender's
+ * @param event a user event, or null
+ * @param keyringAsk a keyring operation for the receiver to perform, or null
+ * @param keyringAnswer the result of a keyring operation, or null
+ * @param comparison a step of a member table comparison, or null
+ * @param envelope the intended receivers, or null for any receiver
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 record GossipMessage(
@@ -34,8 +35,9 @@ record GossipMessage(
     private static final int MAX_BROADCAST_BYTES = 8 << 10;
 
     /**
-     * The intended receivers of a message. An address can pass to a node of another cluster, so a
-     * message for a known member names that member's node ID, and any other node ignores it.
+     * The intended receivers of a message. An address can be reassigned to a node of another
+     * cluster, so a message for a known member carries that member's node ID, and any other node
+     * ignores it.
      *
      * @param to the node IDs of the receivers; empty in a request to a join address
      * @param joinAddress the join address that a request was sent to, which the response repeats;
@@ -44,9 +46,10 @@ record GossipMessage(
     record Envelope(List<String> to, String joinAddress) {}
 
     /**
-     * * A round of {@link KeyringManager}.
+     * A keyring operation that {@link KeyringManager} broadcasts to all members.
      *
-     * @param key base64; empty to list
+     * @param round the unique ID of this attempt, which the responses repeat
+     * @param key the Base64-encoded key; empty for {@code LIST}
      */
     record KeyringAsk(String round, KeyringOp op, String key) {
         KeyringAsk {
@@ -55,35 +58,41 @@ record GossipMessage(
     }
 
     /**
-     * @param error empty when it is done
-     * @param keys those of the ring after it, the primary one first
+     * One member's response to a {@link KeyringRequest}.
+     *
+     * @param error the error message, or an empty string on success
+     * @param keys the member's keys after the operation, starting with the primary key
      */
     record KeyringAnswer(String round, String node, String error, List<String> keys) {}
 
     /**
-     * Compares the member tables of two members in up to three messages: a digest; if the
-     * receiver's differs, its table; then what the first knows beyond that.
+     * One step in the comparison of two member tables. The initiator sends its digest (hop 0). If
+     * the digests differ, the receiver responds with its full table (hop 1). The initiator then
+     * sends the records that the receiver lacks (hop 2).
      *
-     * @param hop 0, 1 or 2 for these messages
+     * @param hop the number of the step, from 0 to 2
+     * @param digest the digest of the sender's table
      */
     record Comparison(int hop, long digest) {
         static final int LAST_HOP = 2;
     }
 
     /**
-     * @param members what the sender says of others
+     * Creates a message that carries member records.
+     *
+     * @param members records of members other than the sender
      */
     static GossipMessage of(
             @Nullable MemberRecord self, long upMillis, List<MemberRecord> members) {
         return new GossipMessage(self, upMillis, members, false, null, null, null, null, null);
     }
 
-    /** The first message to a member: it answers with all that it knows. */
+    /** Creates the first message to a member, which requests its full member table. */
     static GossipMessage hello(MemberRecord self, long upMillis) {
         return new GossipMessage(self, upMillis, List.of(), true, null, null, null, null, null);
     }
 
-    /** The same, with the sender's own record. */
+    /** Returns a copy of this message with the given originator and no envelope. */
     GossipMessage by(MemberRecord own, long up) {
         return new GossipMessage(
                 own, up, members, ask, event, keyringAsk, keyringAnswer, comparison, null);

@@ -24,33 +24,44 @@ import registry.common.limit.ClientQuota;
 import registry.common.util.ByteArrays;
 
 /**
- * JGroups' TCP transport, in which sending never blocks, and which limits what others send. Its own
- * sending threads are not used, because the sockets of {@link GossipSockets} queue what is sent.
+ * The JGroups TCP transport, adapted so that sending never blocks and incoming messages are limited
+ * in size and time. The JGroups sender threads are not used, because the sockets from {@link
+ * GossipSockets} queue outgoing data themselves.
  */
 final class GossipTcp extends TCP {
-    /** Events for the protocol above: the connection to this address has ended. */
+    /**
+     * The type of the event that is passed up the stack when the connection to an address has
+     * closed.
+     */
     static final int CLOSED = Event.USER_DEFINED + 1;
 
-    /** Nobody listens at this address. */
+    /**
+     * The type of the event that is passed up the stack when a connection to an address is refused.
+     */
     static final int REFUSED = Event.USER_DEFINED + 2;
 
     static final int CONNECT_MILLIS = 2_000;
 
     private static final int ID_BYTES = 16;
 
-    /** Leaves room for a full member table and the rest of its message. */
+    /** The maximum message size, which leaves room for a full member table and the other fields. */
     static final int MAX_BYTES = MemberTable.MAX_TABLE_BYTES + (256 << 10);
 
-    /** Messages up to this size are not counted. */
+    /**
+     * The size up to which a message does not count against the memory quota for incoming messages.
+     */
     private static final int SMALL_BYTES = 16 << 10;
 
-    /** Precision of the clock by which JGroups closes connections that are not used. */
+    /** The resolution of the clock that JGroups uses to expire idle connections. */
     private static final long CLOCK_MILLIS = 5_000;
 
-    /** Neighbours compare their tables more often. */
+    /**
+     * The time after which an unused connection is closed. Table comparisons between neighbors are
+     * more frequent.
+     */
     private static final long UNUSED_MILLIS = 300_000;
 
-    /** Time for a message whose length has come. Tests have less. */
+    /** The time allowed for reading a message body once its length has arrived. Tests reduce it. */
     volatile long messageMillis = 10_000;
 
     GossipTcp(GossipConfig config, GossipSockets sockets) {
@@ -59,11 +70,11 @@ final class GossipTcp extends TCP {
         setBindPort(config.port());
         setPortRange(0);
         setExternalAddr(config.advertiseAddress());
-        setBundlerType("no-bundler"); // sending never blocks
-        setMessageProcessingPolicy("direct"); // nor does taking in
+        setBundlerType("no-bundler"); // Sending never blocks.
+        setMessageProcessingPolicy("direct"); // Received messages are only decoded and queued.
         logDetails(false);
         setSockConnTimeout(CONNECT_MILLIS);
-        setBufferedInputStreamSize(0); // the sockets do it
+        setBufferedInputStreamSize(0); // The sockets buffer their input.
         getThreadPool().setMinThreads(0).setMaxThreads(200);
         time_service_interval = CLOCK_MILLIS;
         setConnExpireTime(UNUSED_MILLIS);
@@ -77,7 +88,10 @@ final class GossipTcp extends TCP {
         getDiagnosticsHandler().setEnabled(false);
     }
 
-    /** Does not block: whoever is not connected yet gets the message from another thread. */
+    /**
+     * Sends a message without blocking. If there is no connection yet, a virtual thread connects
+     * and then sends it.
+     */
     @Override
     public @Nullable Object down(Message message) {
         if (srv.connectionEstablishedTo(message.getDest())) {
@@ -93,8 +107,9 @@ final class GossipTcp extends TCP {
     }
 
     /**
-     * The ID of this process (16 bytes), then the content. JGroups' own form of a message has
-     * lengths and classes in it, and a receiver makes what they say.
+     * Sends the 16-byte ID of this process followed by the payload. The JGroups message format is
+     * avoided because it contains lengths and class names, which a receiver would allocate and
+     * instantiate without validation.
      */
     private void send(Message message) {
         var self = (UUID) local_addr;
@@ -106,7 +121,9 @@ final class GossipTcp extends TCP {
         try {
             srv.send(message.getDest(), bytes, 0, bytes.length);
         } catch (Exception e) {
-            log.trace("%s: not sent to %s: %s", local_addr, message.getDest(), e);
+            log.trace(
+                    "failed to send gossip message: from=%s to=%s error=\"%s\"",
+                    local_addr, message.getDest(), e);
         }
     }
 
@@ -116,12 +133,17 @@ final class GossipTcp extends TCP {
         }
     }
 
-    /** Blocks until there is a connection, or none can be had. */
+    /**
+     * Connects to an address, blocking until the attempt has finished, and returns whether it
+     * succeeded.
+     */
     private boolean connect(Address to) {
         try {
             srv.getConnection(to);
             if (!srv.running()) {
-                disconnect(to); // nobody else would, and the other end refuse a new one
+                disconnect(
+                        to); // The transport has stopped. If left open, this connection would make
+                             // the peer reject a new one.
             }
             return srv.running();
         } catch (ConnectException e) {
@@ -130,7 +152,9 @@ final class GossipTcp extends TCP {
             }
             return false;
         } catch (Exception e) {
-            log.trace("%s: not connected to %s: %s", local_addr, to, e);
+            log.trace(
+                    "failed to connect to gossip peer: from=%s to=%s error=\"%s\"",
+                    local_addr, to, e);
             return false;
         }
     }
@@ -139,7 +163,10 @@ final class GossipTcp extends TCP {
         srv.closeConnection(from);
     }
 
-    /** Of two connections that were made at once one ends, and nothing has happened. */
+    /**
+     * Reports a closed connection unless another connection to the peer remains. When two nodes
+     * connect to each other simultaneously, JGroups closes one of the two connections.
+     */
     @Override
     public void connectionClosed(Connection connection) {
         Address peer = connection.peerAddress();
@@ -151,9 +178,10 @@ final class GossipTcp extends TCP {
     @Override
     public void receive(Address sender, DataInput in, int length) throws Exception {
         if (length <= ID_BYTES || length > MAX_BYTES) {
-            throw new IOException("a gossip message of " + length + " bytes");
+            throw new IOException("invalid gossip message length: " + length + " bytes");
         }
-        // The sender's address is what it says itself, so each connection is a client of its own.
+        // The sender's address is self-reported and cannot be trusted, so the quota treats each
+        // connection as a separate client.
         var stream = (DataInputStream) in;
         var end = new CompletableFuture<@Nullable Void>();
         end.orTimeout(messageMillis, TimeUnit.MILLISECONDS)

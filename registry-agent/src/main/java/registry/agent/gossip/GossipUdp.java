@@ -12,8 +12,9 @@ import registry.common.os.ListenException;
 import registry.rpc.encryption.DatagramCipher;
 
 /**
- * Datagrams on the port number of the TCP transport. Heartbeats are sent here, because TCP delays
- * them when it retransmits. The thread {@code gossip-udp} receives them.
+ * The UDP transport, which uses the same port number as {@link GossipTcp}. Heartbeats use UDP
+ * because TCP retransmissions would delay them. The {@code gossip-udp} thread receives the
+ * datagrams.
  */
 final class GossipUdp implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(GossipUdp.class);
@@ -23,8 +24,10 @@ final class GossipUdp implements AutoCloseable {
     private final DatagramSocket socket;
 
     /**
-     * @param protocol receives all datagrams
-     * @throws ListenException when another program has the port
+     * Binds the UDP port and starts the receiver thread.
+     *
+     * @param protocol the consumer of all valid datagrams
+     * @throws ListenException if the port cannot be bound
      */
     GossipUdp(GossipConfig config, Consumer<ProtocolEvent> protocol) throws ListenException {
         this.cipher = new DatagramCipher(config.keyring());
@@ -44,7 +47,7 @@ final class GossipUdp implements AutoCloseable {
         try {
             socket.send(new DatagramPacket(bytes, bytes.length, to));
         } catch (IOException e) {
-            LOG.trace("datagram not sent: to={}", to, e);
+            LOG.trace("failed to send gossip datagram: to={}", to, e);
         }
     }
 
@@ -63,7 +66,7 @@ final class GossipUdp implements AutoCloseable {
                 }
             } catch (IOException | RuntimeException e) {
                 if (!socket.isClosed()) {
-                    LOG.debug("datagram: error={}", e.toString());
+                    LOG.debug("failed to receive gossip datagram: error=\"{}\"", e.toString());
                 }
             }
         }

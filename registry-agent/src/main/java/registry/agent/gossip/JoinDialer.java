@@ -13,14 +13,14 @@ import registry.common.net.IpAddresses;
 import registry.rpc.encryption.HandshakeRejectedException;
 
 /**
- * Checks that there are members at the addresses of a {@code join}, and adds those to the addresses
- * that {@link RetryJoin} keeps looking at. The error texts are Consul's.
+ * A helper that checks that agents are reachable at the addresses of a {@code join} request and
+ * adds those addresses to {@link RetryJoin}. The error messages match Consul's.
  */
 record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
     /**
-     * The addresses at which a member answered. Blocks.
+     * Dials each address in turn and returns those at which an agent responded. Blocks.
      *
-     * @throws ApiException REFUSED when none did, with a line for each
+     * @throws ApiException if no agent responded, with one line for each address
      */
     List<Seed> all(List<String> addresses) {
         List<Seed> answered = new ArrayList<>();

@@ -23,14 +23,18 @@ import registry.common.os.DurableFiles;
 import registry.rpc.encryption.Keyring;
 
 /**
- * Changes the keyrings of all members: each member changes its own and answers. Keys are only sent
- * encrypted. The thread {@code gossip-keyring} changes this node's keyring, one change at a time.
+ * The coordinator of cluster-wide keyring operations. It broadcasts a request, and each member
+ * updates its local keyring and responds. Keys are sent only when gossip encryption is enforced in
+ * both directions. The {@code gossip-keyring} thread applies local changes one at a time.
  */
 final class KeyringManager implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(KeyringManager.class);
     private static final long PATIENCE_MILLIS = 10_000;
 
-    /** A connection ends with its key, and a request or answer that was just sent on it is lost. */
+    /**
+     * The number of times that a request is sent at most. Removing a key closes the connections
+     * that use it, which can lose a request or response in transit.
+     */
     private static final int ATTEMPTS = 4;
 
     private final Keyring ring;
@@ -48,11 +52,11 @@ final class KeyringManager implements AutoCloseable {
     }
 
     /**
-     * Asks and waits for the answers, at most 10 s.
+     * Runs an operation on all members and waits up to 10 seconds for their responses.
      *
-     * @param key base64; empty to list
-     * @param others who is expected to answer, besides this node
-     * @param tellAll sends the request to them
+     * @param key the Base64-encoded key; empty for {@code LIST}
+     * @param others the names of the members that are expected to respond, excluding this node
+     * @param broadcaster the function that sends a request to those members
      */
     KeyringReport run(KeyringOp op, String key, Set<String> others, Consumer<KeyringAsk> tellAll) {
         var round = new Round(new ConcurrentHashMap<>(), new CountDownLatch(others.size() + 1));
@@ -69,7 +73,7 @@ final class KeyringManager implements AutoCloseable {
                 onAsk(ask).thenAccept(this::onAnswer);
                 all = round.missing().await(patience, MILLISECONDS);
             }
-            LOG.debug("keyring round: op={} all_answered={}", op, all);
+            LOG.debug("finished keyring operation: op={} all_responded={}", op, all);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {
@@ -91,7 +95,7 @@ final class KeyringManager implements AutoCloseable {
         }
         for (String other : others) {
             if (!round.answers().containsKey(other)) {
-                errors.put(other, ring.isStrict() ? "no answer" : fault());
+                errors.put(other, ring.isStrict() ? "no response" : fault());
             }
         }
         if (!ring.isStrict()) {
@@ -100,7 +104,7 @@ final class KeyringManager implements AutoCloseable {
         return new KeyringReport(others.size() + 1, keys, primary, errors);
     }
 
-    /** Changes the keyring of this node. */
+    /** Applies a request to the local keyring asynchronously and returns the response. */
     CompletableFuture<KeyringAnswer> onAsk(KeyringAsk ask) {
         return CompletableFuture.supplyAsync(() -> answer(ask), writer);
     }
@@ -108,7 +112,11 @@ final class KeyringManager implements AutoCloseable {
     private KeyringAnswer answer(KeyringAsk ask) {
         String error = ring.isStrict() ? apply(ask) : fault();
         if (ask.op() != KeyringOp.LIST) {
-            LOG.info("keyring: op={} error=\"{}\"", ask.op(), error);
+            if (error.isEmpty()) {
+                LOG.info("updated gossip keyring: op={}", ask.op());
+            } else {
+                LOG.warn("failed to update gossip keyring: op={} error=\"{}\"", ask.op(), error);
+            }
         }
         return new KeyringAnswer(
                 ask.round(), node, error, ring.isStrict() ? ring.keys() : List.of());
@@ -134,7 +142,10 @@ final class KeyringManager implements AutoCloseable {
                 : "Keyring is empty (encryption not enabled)";
     }
 
-    /** Counts the answer of a member or of this node. */
+    /**
+     * Records a response from any member, including this node. Ignores responses to operations that
+     * have finished.
+     */
     void onAnswer(KeyringAnswer answer) {
         Round round = open.get(answer.round());
         if (round != null && round.answers().put(answer.node(), answer) == null) {

@@ -1,6 +1,6 @@
 package registry.agent.gossip;
 
-/** What is done with keyrings. */
+/** An operation on the gossip keyring. */
 public enum KeyringOp {
     LIST,
     INSTALL,

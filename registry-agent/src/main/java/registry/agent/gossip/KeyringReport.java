@@ -3,12 +3,12 @@ package registry.agent.gossip;
 import java.util.SortedMap;
 
 /**
- * What members say of their keyrings.
+ * The combined result of a keyring operation across members.
  *
- * @param nodes how many were asked
- * @param keys on how many of them each key is installed
- * @param primaryKeys on how many it is the primary one
- * @param errors by node
+ * @param nodes the number of members that were expected to respond, including this node
+ * @param keys for each key, the number of members that have it installed
+ * @param primaryKeys for each key, the number of members that use it as their primary key
+ * @param errors the error messages by node name
  */
 public record KeyringReport(
         int nodes,

@@ -1,11 +1,11 @@
 package registry.agent.gossip;
 
 /**
- * The time of this node: milliseconds that it has run. While it is held up, as on a busy machine,
- * the clock stands still, so that the others get as much longer as this node is slower.
+ * The protocol's clock, in milliseconds. It stands still while this process is stalled, for example
+ * on an overloaded host, so that a local stall does not count toward the timeouts of other members.
  */
 class LocalClock {
-    /** A step that is later than this was held up. */
+    /** How late a step may run before the delay is treated as a stall. */
     private static final long LATE = 20;
 
     private final long started;
@@ -19,10 +19,11 @@ class LocalClock {
     }
 
     /**
-     * Takes in the time.
+     * Advances the clock.
      *
-     * @param due when this node wanted to go on at the latest, by {@link #now}
-     * @return for how long it was held up
+     * @param time the current monotonic time
+     * @param due the time on this clock at which the next step was due
+     * @return the duration of the stall, or 0 if the step is on time
      */
     long advance(long time, long due) {
         long late = time - heldUp - due;
@@ -39,7 +40,7 @@ class LocalClock {
         return now;
     }
 
-    /** What {@link #advance} has to be told at that moment of this clock. */
+    /** Converts a time on this clock to the monotonic time that {@link #advance} takes. */
     long timeOf(long moment) {
         return moment + heldUp;
     }
@@ -52,7 +53,7 @@ class LocalClock {
         wallOffset = wallMillis - now;
     }
 
-    /** The time of day, which records carry. */
+    /** Returns the wall-clock time, which is used for the timestamps in member records. */
     long wall() {
         return now + wallOffset;
     }

@@ -10,19 +10,23 @@ import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.event.Level;
 import registry.rpc.membership.MembershipView.State;
 
 /**
- * This node, as the parts of {@link MembershipProtocol} share it: its own record, its clock, the
- * members it knows, and what it wants to be done. Each version of its record is newer than all
- * before, so that it overrides what others have seen.
+ * The state that the components of {@link MembershipProtocol} share: this node's record, the clock,
+ * the member table, and the pending actions. Each new version of the record supersedes all earlier
+ * ones, so it overrides any state that other members have assigned to this node.
  */
 final class LocalNode {
     final LocalClock clock;
     final MemberTable table;
     final RandomGenerator random;
 
-    /** The process that has this node's name or ID and has run longer. Any thread may read it. */
+    /**
+     * The last process seen that has this node's name or ID and a longer uptime, or null. Any
+     * thread may read this field.
+     */
     volatile @Nullable MemberRecord olderRival;
 
     private final List<ProtocolAction> outputs = new ArrayList<>();
@@ -35,7 +39,7 @@ final class LocalNode {
         this.random = random;
     }
 
-    /** The ID of its process. */
+    /** Returns the ID of this process. */
     UUID id() {
         return record.process();
     }
@@ -44,24 +48,24 @@ final class LocalNode {
         return record;
     }
 
-    // What it wants
+    // Pending actions
 
     void act(ProtocolAction output) {
         outputs.add(output);
     }
 
-    void log(String line, @Nullable Object... values) {
-        act(new ProtocolAction.Log(false, line.formatted(values)));
+    void log(Level level, String line, @Nullable Object... values) {
+        act(new ProtocolAction.Log(level, line.formatted(values)));
     }
 
-    /** All outputs since the last call. */
+    /** Removes and returns the actions that were added since the last call. */
     List<ProtocolAction> takeOutputs() {
         List<ProtocolAction> all = List.copyOf(outputs);
         outputs.clear();
         return all;
     }
 
-    /** Random ones of these, at most {@code count}. */
+    /** Returns up to {@code count} randomly selected elements that match the filter. */
     <T> List<T> some(int count, Collection<T> all, Predicate<T> wanted) {
         List<T> found = new ArrayList<>(all);
         found.removeIf(wanted.negate());
@@ -69,9 +73,12 @@ final class LocalNode {
         return found.subList(0, Math.min(count, found.size()));
     }
 
-    // Its record
+    // The local record
 
-    /** A new version of the record, to be sent to all. */
+    /**
+     * Increments the version of the local record and returns the record, which the caller must
+     * announce.
+     */
     MemberRecord next() {
         change(record.facts(), record.incarnation(), record.version() + 1);
         record = record.in(record.state(), clock.wall());
@@ -99,16 +106,17 @@ final class LocalNode {
         change(new TreeMap<>(facts), record.incarnation(), record.version());
     }
 
-    /** Whether an update says that this process, which is alive, is not. */
+    /** Returns whether an update reports this process as failed or left although it is alive. */
     boolean isCalledFailed(MemberRecord update) {
         return record.state() == State.ALIVE && update.process().equals(id()) && !update.lives();
     }
 
     /**
-     * Checks a record that has this node's process, name or node ID. If this node did not write the
-     * record and other members could prefer it, the incarnation is raised above it.
+     * Checks a record that has this node's process ID, name or node ID. If this node did not write
+     * the record and other members could prefer it, raises the local incarnation above the
+     * record's.
      *
-     * @return whether this node has to announce a new version of its own record
+     * @return whether this node must announce a new version of its record
      */
     boolean refutes(MemberRecord update) {
         if (record.state() == State.LEAVING || update.incarnation() < record.incarnation()) {

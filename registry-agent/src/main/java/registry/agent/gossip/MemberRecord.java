@@ -17,15 +17,17 @@ import registry.rpc.membership.MembershipView.Peer;
 import registry.rpc.membership.MembershipView.State;
 
 /**
- * A member as it describes itself, with the state that others have seen it in. Also the wire form
- * (JSON).
+ * A member's description of itself, together with its state, which other members may also set. This
+ * record is the JSON wire format.
  *
- * @param facts data for other members that {@code /v1/agent/members} does not show
- * @param process the ID of its process in the group; each process has a new one
- * @param incarnation milliseconds at which its process joined: a later one replaces an earlier one
- *     of the same name
- * @param version counts the member's own records: a later one overrides what others have seen
- * @param since milliseconds at which {@code state} began, by the clock of the node that noticed it
+ * @param facts metadata for other members, which {@code /v1/agent/members} does not show
+ * @param process the random ID of the agent process, which changes on every restart
+ * @param incarnation a number that starts as the process's start time in milliseconds and is raised
+ *     to refute a conflicting record. A higher incarnation replaces a lower one with the same name.
+ * @param version a counter that only the member itself increments. A higher version overrides a
+ *     state that other members have set.
+ * @param since the wall-clock time in milliseconds at which {@code state} began, according to the
+ *     node that set it
  */
 record MemberRecord(
         String id,
@@ -64,7 +66,8 @@ record MemberRecord(
     /** Returns whether a record that was received from the network may be used at all. */
     boolean isWellFormed(long wallMillis) {
         InetSocketAddress at = at();
-        // Each address has one spelling, so that it counts once wherever addresses are limited.
+        // Only the canonical form of an address is accepted, so that per-address limits cannot be
+        // bypassed.
         return !name.isBlank()
                 && at != null
                 && address.equals(IpAddresses.shortest(at.getAddress()))
@@ -105,17 +108,22 @@ record MemberRecord(
                 .length;
     }
 
-    /** As others see it, in another state. */
+    /**
+     * Returns a copy that entered the given state at wall-clock time {@code now}. The version is
+     * unchanged.
+     */
     MemberRecord in(State next, long now) {
         return with(facts, incarnation, version, next, now);
     }
 
-    /** The record of a process that has ended on a machine that answers. */
+    /**
+     * Returns a copy with a marker that the process has exited while its host is still reachable.
+     */
     MemberRecord ended() {
         return and(MembershipView.ENDED);
     }
 
-    /** The record of a member that is to be forgotten. */
+    /** Returns a copy with a marker that hides the member from member lists. */
     MemberRecord pruned() {
         return and(PRUNED);
     }
@@ -130,14 +138,17 @@ record MemberRecord(
         return with(more, incarnation, version, state, since);
     }
 
-    /** This record, which replaces another: within an incarnation no version goes back. */
+    /**
+     * Returns the record to store in place of {@code replaced}. This is the same record, except
+     * that its version never decreases within an incarnation.
+     */
     MemberRecord after(MemberRecord replaced) {
         return replaced.incarnation == incarnation && replaced.version > version
                 ? with(facts, incarnation, replaced.version, state, since)
                 : this;
     }
 
-    /** Where its port is; null for what is no address here. */
+    /** Returns the member's gossip address, or null if its IP address or port is invalid. */
     @Nullable InetSocketAddress at() {
         try {
             return new InetSocketAddress(InetAddress.ofLiteral(address), port);
@@ -146,34 +157,47 @@ record MemberRecord(
         }
     }
 
-    /** Whether both are processes of one address and port, of which one can live at a time. */
+    /**
+     * Returns whether both records have the same address and port, in which case only one of the
+     * processes can be running.
+     */
     boolean sharesAddress(MemberRecord other) {
         return port == other.port && address.equals(other.address);
     }
 
-    /** Whether its process is there, as far as anybody knows. */
+    /**
+     * Returns whether the member is believed to be running, meaning that its state is {@code ALIVE}
+     * or {@code LEAVING}.
+     */
     boolean lives() {
         return state == State.ALIVE || state == State.LEAVING;
     }
 
-    /** Whether another process has the same name or node id. */
+    /**
+     * Returns whether the other record belongs to a different process with the same name (ignoring
+     * case) or node ID.
+     */
     boolean clashesWith(MemberRecord other) {
         return !process.equals(other.process)
                 && (name.equalsIgnoreCase(other.name) || id.equals(other.id));
     }
 
-    /** Whether the other is an earlier process of the same name or id at the same address. */
+    /**
+     * Returns whether this record is a restart of {@code earlier}: a later process with the same
+     * name or node ID at the same address.
+     */
     boolean replaces(MemberRecord earlier) {
         return clashesWith(earlier) && sharesAddress(earlier) && incarnation > earlier.incarnation;
     }
 
-    /** What is told to a node that wants the same name or id. */
+    /** Returns the error message for a node that tries to use this member's name or node ID. */
     String refusal() {
-        return "node name \"%s\" with node id %s belongs to a member that is alive at %s:%d; choose another -node and -node-id, or stop that one"
-                .formatted(name, id, address, port);
+        return "node name \"%s\" with node ID %s is in use by a live member at %s:%d; "
+                + "choose a different -node and -node-id, or stop that agent"
+                        .formatted(name, id, address, port);
     }
 
-    /** What may change while the process runs. */
+    /** Returns a copy with new values for the fields that can change while the process runs. */
     MemberRecord with(
             SortedMap<String, String> facts,
             long incarnation,
@@ -196,17 +220,21 @@ record MemberRecord(
                 since);
     }
 
-    /** As the rest of the program knows it. */
+    /** Converts this record to the form that the rest of the agent uses. */
     Peer peer() {
         return new Peer(id, name, address, server, rpcPort, state, tags, facts);
     }
 
-    /** As {@code /v1/agent/members} shows it; the protocol numbers are Consul 1.9's. */
+    /**
+     * Converts this record to an entry of {@code /v1/agent/members}, with the protocol versions of
+     * Consul 1.9.
+     */
     Member member() {
         int status =
                 switch (state) {
                     case STARTING, ALIVE -> Member.ALIVE;
-                    // Its `leave` has returned, and it only ends.
+                    // A leaving member has announced its departure and only has to exit, so it is
+                    // shown as left.
                     case LEAVING, LEFT -> Member.LEFT;
                     case FAILED -> Member.FAILED;
                 };

@@ -17,16 +17,21 @@ import java.util.TreeSet;
 import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import registry.rpc.membership.MembershipView.State;
 
 /**
- * All members ever seen and not yet forgotten, by name. Whatever the order in which records arrive,
- * the same ones remain: no rule depends on clocks of other nodes. One lock, memory only.
+ * The in-memory table of all known members by name, including failed and left members until they
+ * are reaped. Tables converge regardless of the order in which records arrive, and {@link
+ * #supersedes} does not compare the timestamps of different nodes. This class is thread-safe.
  *
- * <p>The node of a member that failed is removed from the catalogue after the same time, by {@link
- * registry.server.leader.SerfHealthReconciler}.
+ * <p>{@link registry.server.leader.SerfHealthReconciler} removes the node of a failed member from
+ * the catalog after the same timeout.
  */
 final class MemberTable {
+    private static final Logger log = LoggerFactory.getLogger(MemberTable.class);
+
     /** The maximum size of one record as JSON. */
     static final int MAX_RECORD_BYTES = 16 << 10;
 
@@ -48,14 +53,14 @@ final class MemberTable {
     @GuardedBy("this")
     private final SortedMap<String, MemberRecord> members = new TreeMap<>();
 
-    /** The key of a member by the ID of its process, and by that of its node. */
+    /** An index from process IDs and node IDs to the keys of {@link #members}. */
     @GuardedBy("this")
     private final Map<Object, String> keys = new HashMap<>();
 
     @GuardedBy("this")
     private final TreeSet<MemberRecord> departed = new TreeSet<>(EVICTION_ORDER);
 
-    /** The size of each record, by the member's key, and the sum of the sizes. */
+    /** The maximum JSON size of each record, by member key. {@link #totalBytes} is their sum. */
     @GuardedBy("this")
     private final Map<String, Integer> sizes = new HashMap<>();
 
@@ -63,8 +68,10 @@ final class MemberTable {
     private int totalBytes;
 
     /**
-     * @param failedMillis how long a member that failed is kept
-     * @param leftMillis how long one that left is kept
+     * Creates an empty table.
+     *
+     * @param failedTtlMillis how long a failed member is kept
+     * @param leftTtlMillis how long a member that has left is kept
      */
     MemberTable(long failedMillis, long leftMillis) {
         this.failedMillis = failedMillis;
@@ -98,14 +105,14 @@ final class MemberTable {
         totalBytes -= Objects.requireNonNull(sizes.remove(key));
     }
 
-    /** Stores this node's own record, to which no limit applies. */
+    /** Stores this node's record, which is exempt from the size limits. */
     synchronized void putOwn(MemberRecord own) {
         store(own, own.maxJsonBytes());
     }
 
     /**
-     * Stores a record if it supersedes the known one and fits in the table. A departed member that
-     * this node has already forgotten is not added again, although others may still remember it.
+     * Stores a record if it supersedes the known one and fits in the table. An expired record of a
+     * departed member is rejected, so that nodes that still have it cannot bring it back.
      *
      * @return whether the record was stored
      */
@@ -136,14 +143,15 @@ final class MemberTable {
                     || !news.lives() && EVICTION_ORDER.compare(departed.first(), news) >= 0) {
                 return false;
             }
+            log.debug("evicting departed member from full table: node={}", departed.first().name());
             drop(departed.first());
         }
         return true;
     }
 
     /**
-     * Returns the live member that a record would replace or redefine. A member's own updates and
-     * its restart at the same address displace no member.
+     * Returns the live member that a record would replace or redefine, if any. A member's regular
+     * updates and its restart at the same address do not count.
      */
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     synchronized Optional<MemberRecord> displacedBy(MemberRecord update) {
@@ -158,13 +166,16 @@ final class MemberTable {
                 .findFirst();
     }
 
-    /** Whether a record is later than what is known of its member. */
+    /** Returns whether a record belongs to an unknown member or supersedes the stored record. */
     synchronized boolean isNews(MemberRecord record) {
         MemberRecord known = members.get(key(record.name()));
         return known == null || supersedes(record, known);
     }
 
-    /** What somebody with these records does not know. */
+    /**
+     * Returns the stored records that are missing from {@code remoteRecords} or supersede their
+     * counterparts there.
+     */
     synchronized List<MemberRecord> newerThan(List<MemberRecord> theirs) {
         Map<String, MemberRecord> known = new HashMap<>();
         theirs.forEach(record -> known.put(key(record.name()), record));
@@ -179,10 +190,17 @@ final class MemberTable {
     }
 
     /**
-     * A later incarnation wins, then the later version, which only the member itself makes: a
-     * member that was called dead is alive again only when it says so. LEFT, which the member or an
-     * operator has declared, beats FAILED whatever the versions are, because not all nodes received
-     * the last one.
+     * Returns whether {@code update} takes precedence over {@code known}. The first rule that
+     * applies decides:
+     *
+     * <ol>
+     *   <li>The higher incarnation wins.
+     *   <li>LEFT wins over FAILED regardless of the versions, because the member or an operator
+     *       declared it, and not every node may have received the member's last version.
+     *   <li>The higher version wins. Only the member itself increments it, so only the member can
+     *       refute its failure.
+     *   <li>The later state wins, in the order ALIVE, LEAVING, FAILED, LEFT, pruned.
+     * </ol>
      */
     static boolean supersedes(MemberRecord news, MemberRecord known) {
         if (news.incarnation() != known.incarnation()) {
@@ -209,10 +227,16 @@ final class MemberTable {
         };
     }
 
-    /** Removes what failed or left too long ago. */
+    /**
+     * Removes the failed and left members whose TTL has expired, and returns whether there were
+     * any.
+     */
     synchronized boolean reap(long now) {
         List<MemberRecord> over = departed.stream().filter(member -> isOver(member, now)).toList();
-        over.forEach(this::drop);
+        for (MemberRecord member : over) {
+            log.debug("reaping departed member: node={} state={}", member.name(), member.state());
+            drop(member);
+        }
         return !over.isEmpty();
     }
 
@@ -224,7 +248,7 @@ final class MemberTable {
         };
     }
 
-    /** Returns a digest of the members that are shown. Tables that agree have the same digest. */
+    /** Returns a digest of the visible members. Tables that agree have the same digest. */
     synchronized long digest() {
         long sum = 0;
         for (MemberRecord member : shown()) {
@@ -232,7 +256,8 @@ final class MemberTable {
                 continue;
             }
             if (member.state() == State.ALIVE) {
-                // Detects a forged record that has the version of the member's own record.
+                // Hashing the content detects a forged record that has the same version as the
+                // real one.
                 sum =
                         31 * sum
                                 + Objects.hash(
@@ -256,12 +281,12 @@ final class MemberTable {
         return Optional.ofNullable(members.get(key(name)));
     }
 
-    /** The member whose process this is. */
+    /** Returns the member with the given process ID, if any. */
     synchronized Optional<MemberRecord> ofProcess(UUID process) {
         return Optional.ofNullable(keys.get(process)).map(members::get);
     }
 
-    /** Other processes that are present and have the name or the node ID of the record. */
+    /** Returns the other live processes that have the record's name or node ID. */
     synchronized List<MemberRecord> rivals(MemberRecord record) {
         List<MemberRecord> rivals = new ArrayList<>();
         for (String key : new String[] {key(record.name()), keys.get(record.id())}) {
@@ -276,7 +301,7 @@ final class MemberTable {
         return rivals;
     }
 
-    /** Where living members are. */
+    /** Returns the gossip addresses of the live members. */
     synchronized Set<InetSocketAddress> addresses() {
         return members.values().stream()
                 .filter(MemberRecord::lives)
@@ -284,7 +309,10 @@ final class MemberTable {
                 .collect(Collectors.toSet());
     }
 
-    /** Without those that were to be forgotten, which are kept so that nobody brings them back. */
+    /**
+     * Returns all members except pruned ones, which remain in the table as tombstones so that
+     * gossip cannot bring them back.
+     */
     synchronized List<MemberRecord> shown() {
         return members.values().stream().filter(member -> !member.isPruned()).toList();
     }

@@ -7,55 +7,57 @@ import registry.rpc.membership.MembershipView;
 
 /** The gossip cluster as seen from this node. */
 public interface Membership extends MembershipView, AutoCloseable {
-    /** All members this node knows, in the shape of {@code /v1/agent/members}, sorted by name. */
+    /** Returns all known members in the format of {@code /v1/agent/members}, sorted by name. */
     List<Member> members();
 
-    /** This node's own entry. */
+    /** Returns this node's entry in the member list. */
     Member self();
 
     /**
-     * Contacts the addresses ({@code host} or {@code host:port}).
+     * Joins the agents at the given addresses ({@code host} or {@code host:port}). Blocks.
      *
-     * @return how many of them answered
-     * @throws registry.api.ApiException REFUSED with Consul's text when none did
+     * @return the number of addresses that were joined
+     * @throws registry.api.ApiException with Consul's message if no address could be joined
      */
     int join(List<String> addresses);
 
     /**
-     * Tells all members that this node leaves on purpose, then leaves the cluster; returns when
-     * they know or after 5 s.
+     * Leaves the cluster gracefully. Blocks until this node's neighbors have acknowledged the
+     * departure, for at most five seconds.
      */
     void leave();
 
     /**
-     * Declares a failed member left; with {@code prune} it is also forgotten.
+     * Marks a failed member as left. With {@code prune}, also removes it from the member list. Has
+     * no effect on a member that is alive.
      *
-     * @throws registry.api.ApiException REFUSED {@code agent: No node found with name 'x'}
+     * @throws registry.api.ApiException with the message {@code agent: No node found with name 'x'}
+     *     if the member is unknown
      */
     void forceLeave(String node, boolean prune);
 
     /**
-     * Calls the listener, once, when this node can't go on: its name or id belongs to another that
-     * is alive, or {@code retry_max} attempts to join were in vain.
+     * Registers a listener that is called once, with the reason, if this node cannot continue: a
+     * live member has its name or ID, or {@code retry_max} join attempts have failed.
      */
     void onFatal(Consumer<String> listener);
 
     /**
-     * Does something with the keyrings of all members, and tells what is in them then. Blocks, for
-     * at most 10 s.
+     * Runs a keyring operation on all members that are alive and reports their keys afterward.
+     * Waits up to 10 seconds for the responses.
      *
-     * @param key base64; empty to list
-     * @param localOnly asks nobody but this node
+     * @param key the Base64-encoded key; empty for {@code LIST}
+     * @param localOnly whether to wait only for this node's response
      */
     KeyringReport keyring(KeyringOp op, String key, boolean localOnly);
 
-    /** Hands a user's event to all members; does not block. */
+    /** Broadcasts a user event to all members without waiting for delivery. */
     void fire(UserEvent event);
 
-    /** The events that this node has received. */
+    /** Returns the user events that this node has received. */
     UserEvents events();
 
-    /** Closes without leaving: the other members see a failure. */
+    /** Stops gossip without leaving, so other members will mark this node as failed. */
     @Override
     void close();
 }

@@ -14,33 +14,65 @@ import java.util.SequencedMap;
 import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 import registry.agent.gossip.Datagram.Kind;
 import registry.rpc.membership.MembershipView.State;
 
 /**
- * The membership protocol of a node, after SWIM: decides who is in the cluster. Its {@link
- * FailureDetector} finds out who does not answer, and its {@link Dissemination} tells others. What
- * others say makes a member suspect; it can refute that until it is confirmed.
+ * A SWIM-style membership protocol, which maintains this node's view of the cluster. {@link
+ * FailureDetector} finds unresponsive processes, and {@link Dissemination} spreads the changes.
  *
- * <p>Until {@link ProtocolEvent.Started}, the node only observes. It learns the member table and
- * checks its name, but other members do not store its record. An agent that fails during startup
- * therefore does not reset the failure timer of its previous process.
+ * <pre>
+ * STARTING --started--&gt; ALIVE --leave--&gt; LEAVING --exited--&gt; LEFT
+ *                        | ^                                  ^
+ *           unresponsive | | refutation or restart            |
+ *                        v |                                  |
+ *                       FAILED ---------force-leave-----------+
+ * </pre>
  *
- * <p>{@link #step} takes an event and returns the actions that follow. It uses no thread, socket or
- * clock, so that tests can simulate a cluster. One thread at a time may call it.
+ * <ol>
+ *   <li><b>Join.</b> The node contacts its seeds, obtains the member table, and checks its name.
+ *       Other members do not store its record until {@link ProtocolEvent.Started}. An agent that
+ *       fails during startup therefore does not reset the failure timer of its previous process.
+ *   <li><b>Detect.</b> A node whose failure detector times out on a member marks it as failed and
+ *       gossips the update. The member's neighbors also notify the servers directly.
+ *   <li><b>Suspect.</b> A node that receives such an update does not apply it yet. Servers and the
+ *       member's neighbors probe the member themselves. Other nodes forward the update and wait
+ *       briefly for a refutation. Suspicion is local and is not a state in the member record.
+ *   <li><b>Refute.</b> A member that learns that it was reported as failed announces a newer
+ *       version of its record, which overrides the report everywhere.
+ *   <li><b>Confirm.</b> Without a refutation, the member becomes FAILED, or LEFT if it was leaving.
+ *   <li><b>Reconnect and reap.</b> Failed members are contacted periodically, so that a partition
+ *       heals. Failed and left members are removed from the table when their TTL expires.
+ * </ol>
+ *
+ * <p>{@link #step} takes an event and returns the resulting actions. It uses no threads, sockets or
+ * system clock, so tests can simulate a cluster deterministically. This class is not thread-safe.
  */
 class MembershipProtocol {
+    private static final Logger log = LoggerFactory.getLogger(MembershipProtocol.class);
     private static final long UPKEEP_INTERVAL = 1_000;
 
-    /** Between two addresses that are asked for the cluster: mostly the first one answers. */
+    /**
+     * The delay before the next seed is contacted. The first seed usually responds within this
+     * time.
+     */
     private static final long SEED_INTERVAL = 300;
 
     private static final long GREETING_INTERVAL = 5_000;
 
-    /** The maximum number of nodes that get the whole table within one greeting interval. */
+    /**
+     * The maximum number of joining nodes that are sent the full table within {@link
+     * #TABLE_RESEND_INTERVAL_MILLIS}.
+     */
     private static final int MAX_GREETED = 1_024;
 
-    /** Between two claims of the name; the longer one after the cluster has accepted this node. */
+    /**
+     * The interval between messages to a process that has this node's name or ID. Once the cluster
+     * has accepted this node, {@link #ACCEPTED_CLAIM_INTERVAL_MILLIS} applies instead.
+     */
     private static final long CLAIM_INTERVAL = 500;
 
     private static final long LATE_CLAIM_INTERVAL = 10_000;
@@ -57,12 +89,12 @@ class MembershipProtocol {
     private long nextUpkeep = Long.MIN_VALUE;
     private long nextClaim = ProbeTarget.NEVER;
 
-    /** Where members may be that have not been asked yet. */
+    /** The seeds that have not yet been contacted in the current join attempt. */
     private final Deque<Seed> seeds = new ArrayDeque<>();
 
     private long nextSeed = ProbeTarget.NEVER;
 
-    /** The last process that was said to have this node's name or ID. */
+    /** The process that was most recently reported to have this node's name or ID. */
     private @Nullable MemberRecord rival;
 
     /** Whether this node has started and no server has acknowledged its record yet. */
@@ -71,25 +103,33 @@ class MembershipProtocol {
     /** Whether the member table has changed in this step. */
     private boolean changed;
 
-    /** The number of members that live, this one included. */
+    /** The number of live members, including this node. */
     private int alive = 1;
 
     private List<MemberRecord> failed = List.of();
 
-    /** Members that others suspect and this node does not probe; the first is due first. */
+    /**
+     * The members that were reported as failed and that this node does not probe itself, in
+     * deadline order.
+     */
     private final SequencedMap<UUID, Suspicion> suspicions = new LinkedHashMap<>();
 
-    /** Neighbours that have not yet confirmed that they know of this node's leaving. */
+    /** The neighbors that have not yet acknowledged that this node is leaving. */
     private final Set<UUID> leaveAcks = new HashSet<>();
 
-    /** Newcomers that were sent the whole table, and when. */
+    /** The time at which each recently joined process was sent the full table. */
     private final Map<UUID, Long> greeted = new HashMap<>();
 
-    /** When this node has heard what it missed while it was away. */
+    /**
+     * The time by which this node expects to have caught up on the updates that it missed while it
+     * was unreachable.
+     */
     private long upToDate;
 
     /**
-     * @param due when it is confirmed if the member has not refuted it
+     * A pending failure report.
+     *
+     * @param due the time at which the report is applied unless the member refutes it
      */
     private record Suspicion(MemberRecord failure, long due) {}
 
@@ -104,14 +144,18 @@ class MembershipProtocol {
     }
 
     /**
-     * Takes in what has happened. The first input is a {@link ProtocolEvent.Tick}.
+     * Processes one event and returns the actions to execute. The first event must be a {@link
+     * ProtocolEvent.Tick}.
      *
-     * @param time milliseconds that only grow
+     * @param time the monotonic time in milliseconds
      */
     List<ProtocolAction> step(long time, ProtocolEvent input) {
         long delay = clock.advance(time, running ? due() : time);
         if (delay > FailureDetector.SILENCE) {
-            node.log("this process was paused: millis=%d", delay);
+            node.log(
+                    Level.WARN,
+                    "gossip was stalled because this process was paused or overloaded: duration_millis=%d",
+                    delay);
             onAbsence();
         }
         switch (input) {
@@ -135,7 +179,8 @@ class MembershipProtocol {
         if (changed) {
             changed = false;
             List<MemberRecord> all = table.all();
-            // A comparison also opens the connection, whose end tells that the process has ended.
+            // Comparing tables with a new neighbor also opens a TCP connection, whose closing
+            // reveals when that process exits.
             detector.watch(Neighbors.of(node.id(), node.isStarting() ? List.of() : all))
                     .forEach(dissemination::compare);
             failed = all.stream().filter(member -> member.state() == State.FAILED).toList();
@@ -178,14 +223,16 @@ class MembershipProtocol {
             nameConflict.metOthers(time());
         }
         if (node.isStarting()) {
-            // No member sends updates to a node that only observes.
+            // Other members send no updates to a node that is still starting, so it has to poll.
             node.some(1, table.all(), MemberRecord::lives).forEach(dissemination::compare);
         }
         reconnect();
         changed |= table.reap(clock.wall());
     }
 
-    /** When the next {@link ProtocolEvent.Tick} has to come at the latest. */
+    /**
+     * Returns the monotonic time by which the next {@link ProtocolEvent.Tick} must be delivered.
+     */
     long wakeAt() {
         return clock.timeOf(due());
     }
@@ -202,7 +249,7 @@ class MembershipProtocol {
         return clock.timeOf(clock.now());
     }
 
-    // Joining, leaving
+    // Joining and leaving
 
     private void lookFor(Collection<Seed> addresses) {
         seeds.clear();
@@ -211,9 +258,9 @@ class MembershipProtocol {
     }
 
     /**
-     * Asks one after the other, until no address is left at which no member is known. A node that
-     * knows others already only compares: all may take a busy server for dead, which must not have
-     * to send its table to each of them.
+     * Contacts the next seed, skipping addresses at which a live member is known. A node that
+     * already knows other members only compares digests. Otherwise a busy server that all nodes
+     * consider failed would have to send its full table to each of them.
      */
     private void askNextSeed() {
         boolean isAlone = table.all().stream().noneMatch(this::isLivePeer);
@@ -237,8 +284,11 @@ class MembershipProtocol {
                         member.id().equals(seed.nodeId()) && seed.address().equals(member.at()));
     }
 
-    /** Announces this node. The servers are told directly, because they authorize its requests. */
+    /**
+     * Announces this node. The servers are notified directly, because they authorize its requests.
+     */
     private void onStarted() {
+        log.debug("local member state changed: from={} to={}", node.record().state(), State.ALIVE);
         node.started();
         announce();
         List<MemberRecord> servers =
@@ -253,8 +303,9 @@ class MembershipProtocol {
     }
 
     /**
-     * Tells a random failed member that it is called failed: it may live in another part of the
-     * cluster. Each one hears so once a second, however many members there are.
+     * Sends a random failed member its failure record, so that it can refute it if it was only
+     * partitioned. The probability is scaled so that each failed member is contacted about once a
+     * second by the cluster as a whole.
      */
     private void reconnect() {
         if (!failed.isEmpty() && node.random.nextInt(alive) < failed.size()) {
@@ -262,7 +313,7 @@ class MembershipProtocol {
         }
     }
 
-    /** Makes a new version of this node's record, and tells the neighbours. */
+    /** Creates a new version of this node's record and queues it for the neighbors. */
     private void announce() {
         MemberRecord own = node.next();
         table.putOwn(own);
@@ -270,8 +321,13 @@ class MembershipProtocol {
         dissemination.add(own, null, false);
     }
 
-    /** Each neighbour is asked for an answer, which comes after it has received this. */
+    /**
+     * Announces that this node is leaving, and then pings each neighbor over TCP. TCP preserves
+     * order, so a response shows that the announcement has arrived.
+     */
     private void leave() {
+        log.debug(
+                "local member state changed: from={} to={}", node.record().state(), State.LEAVING);
         node.leave();
         announce();
         dissemination.spread();
@@ -293,7 +349,7 @@ class MembershipProtocol {
         apply(prune ? left.pruned() : left, null, true);
     }
 
-    // What arrives
+    // Incoming messages
 
     private void onDatagram(Datagram datagram, InetSocketAddress from) {
         if (!isForMe(datagram)) {
@@ -310,7 +366,9 @@ class MembershipProtocol {
         detector.onDatagram(datagram, from);
     }
 
-    /** One for another process may have been recorded. */
+    /**
+     * Returns whether a datagram is addressed to this process. Any other datagram may be a replay.
+     */
     private boolean isForMe(Datagram datagram) {
         return datagram.receiver().equals(node.id());
     }
@@ -341,16 +399,22 @@ class MembershipProtocol {
         }
     }
 
-    /** A message of a process has arrived. */
+    /**
+     * Handles a sign of life from a process: clears any suspicion, and prompts the member to refute
+     * its record if it is marked as failed or left.
+     */
     private void onAlive(UUID process) {
-        suspicions.remove(process);
+        Suspicion cleared = suspicions.remove(process);
+        if (cleared != null) {
+            log.debug("suspect member responded: node={}", cleared.failure().name());
+        }
         MemberRecord member = table.ofProcess(process).orElse(null);
         boolean isBack = detector.onAlive(process);
         if (member != null && !member.lives()) {
             askToRefute(member);
         } else if (member != null && isBack) {
-            // When two processes connect to each other at once, one connection ends with all that
-            // was sent on it.
+            // When two processes connect to each other simultaneously, one connection is closed
+            // and its messages may be lost. Compare tables to recover them.
             dissemination.compare(member);
         }
     }
@@ -362,7 +426,8 @@ class MembershipProtocol {
                 || self != null && !self.isWellFormed(clock.wall())) {
             return;
         }
-        // The own record of a forwarded broadcast is that of the member that sent it first.
+        // In a forwarded broadcast, the self record belongs to the originator and not to the
+        // sender.
         MemberRecord own = self != null && self.process().equals(from) ? self : null;
         if (own != null && message.envelope() != null) {
             onEnvelope(own, message.envelope());
@@ -423,7 +488,8 @@ class MembershipProtocol {
     }
 
     /**
-     * Handles the sender's own record, which is stored unless a live process has its name or ID.
+     * Handles the sender's record of itself, which is stored unless a live process has its name or
+     * ID.
      */
     private void onOwnRecord(MemberRecord record, long upMillis, boolean asks) {
         if (record.clashesWith(node.record())) {
@@ -432,8 +498,10 @@ class MembershipProtocol {
         }
         for (MemberRecord holder : table.rivals(record)) {
             if (!record.replaces(holder)) {
-                // At another address the newcomer asks the holder itself. At the same one this is a
-                // late message of a dead process; if it is alive after all, it refutes this.
+                // Send the current holder's record to the sender. A sender at another address then
+                // contacts the holder itself. At the same address, this is probably a delayed
+                // message from an exited process, and the sender refutes the record if it is still
+                // running.
                 dissemination.tell(record, GossipMessage.of(null, 0, List.of(holder)));
                 if (!record.sharesAddress(holder)) {
                     detector.dispute(holder);
@@ -461,8 +529,8 @@ class MembershipProtocol {
     }
 
     /**
-     * Returns whether the record that is stored for the sender's process differs from the sender's
-     * own record and is not older. The sender must see it in order to refute it.
+     * Returns whether the stored record of the sender's process differs from the record that it
+     * sent and is not older. The sender must see the stored record in order to refute it.
      */
     private static boolean isContradiction(MemberRecord stored, MemberRecord sent) {
         return stored.lives()
@@ -471,18 +539,25 @@ class MembershipProtocol {
                 && !MemberTable.supersedes(sent, stored);
     }
 
-    /** Returns whether a node gets the whole table. It may ask again before the table arrives. */
+    /**
+     * Returns whether a joining node may be sent the full table, and records that it was. This rate
+     * limit is needed because a node may repeat its request before the table arrives.
+     */
     private boolean greets(UUID newcomer) {
         greeted.values().removeIf(when -> clock.now() - when > GREETING_INTERVAL);
         return greeted.size() < MAX_GREETED && greeted.putIfAbsent(newcomer, clock.now()) == null;
     }
 
-    // Suspect, refute, confirm
+    // Suspicion, refutation and confirmation
 
     private void onFailure(ProbeTarget peer) {
         node.log(
-                "member does not answer: node=%s address=%s silent_millis=%d refused=%b",
-                peer.name, peer.at, clock.now() - peer.aliveAt, detector.isRefused(peer));
+                Level.INFO,
+                "gossip member is unresponsive: node=%s address=%s silent_millis=%d refused=%b",
+                peer.name,
+                peer.at,
+                clock.now() - peer.aliveAt,
+                detector.isRefused(peer));
         node.act(new ProtocolAction.Disconnect(peer.at));
         if (peer.isNeighbour) {
             dissemination.tellServers(peer);
@@ -491,9 +566,9 @@ class MembershipProtocol {
     }
 
     /**
-     * The process has ended: its member has failed, or left if it had said so.
+     * Marks the member of a process as failed, or as left if it had announced that it was leaving.
      *
-     * @param isRefused its machine answers
+     * @param isRefused whether the host is known to be up, so that only the process has exited
      */
     private void confirm(UUID process, boolean isRefused) {
         table.ofProcess(process)
@@ -507,9 +582,9 @@ class MembershipProtocol {
     }
 
     /**
-     * What a member says of another. That it has ended only makes it suspect for a while, in which
-     * it can refute it. Its neighbours and the servers probe it themselves. If all did, a busy one
-     * would have to answer hundreds.
+     * Handles a member record received through gossip. A report that a live member has failed or
+     * left only makes it a suspect, which gives it time to refute the report. Only servers and the
+     * member's neighbors probe it, because a busy member could not respond to hundreds of nodes.
      */
     private void onUpdate(MemberRecord update, UUID from) {
         if (update.process().equals(node.id()) || update.clashesWith(node.record())) {
@@ -536,6 +611,10 @@ class MembershipProtocol {
             long since = Math.max(clock.now(), upToDate);
             var suspicion = new Suspicion(update, since + FailureDetector.PROBE_REPORTED);
             if (suspicions.putIfAbsent(update.process(), suspicion) == null) {
+                log.debug(
+                        "suspecting member after report: node={} reported_state={}",
+                        update.name(),
+                        update.state());
                 dissemination.add(update, from, false);
             }
         }
@@ -545,7 +624,10 @@ class MembershipProtocol {
         return node.record().server();
     }
 
-    /** The later records of other members that live, though these say that they do not. */
+    /**
+     * Returns the stored records of other live members that refute failure reports in {@code
+     * records}.
+     */
     private List<MemberRecord> refutations(List<MemberRecord> records) {
         return records.stream()
                 .filter(record -> !record.lives() && !table.isNews(record))
@@ -554,7 +636,10 @@ class MembershipProtocol {
                 .toList();
     }
 
-    /** Probes a member that others call failed. */
+    /**
+     * Starts probing a member that was reported as failed, and sends it the report so that it can
+     * refute it.
+     */
     private void suspect(MemberRecord member, MemberRecord failure) {
         if (detector.suspect(member)) {
             askToRefute(failure);
@@ -565,16 +650,20 @@ class MembershipProtocol {
         dissemination.tell(failure, List.of(failure));
     }
 
-    /** Others called this node failed, and did not tell it who has refuted that since. */
+    /**
+     * Discards pending suspicions and delays new ones after this node was stalled or considered
+     * failed. It may have missed refutations in the meantime.
+     */
     private void onAbsence() {
         suspicions.clear();
         upToDate = clock.now() + 2 * Dissemination.COMPARE_INTERVAL;
     }
 
     /**
-     * Takes in a record if it says something new.
+     * Merges a record into the member table, unless it is outdated.
      *
-     * @param isNews it is passed on to the neighbours
+     * @param from the process that sent the record, or null if the change originates from this node
+     * @param shouldGossip whether to forward the record to the neighbors
      */
     private void apply(MemberRecord update, @Nullable UUID from, boolean isNews) {
         List<MemberRecord> past = table.rivals(update);
@@ -585,34 +674,62 @@ class MembershipProtocol {
         changed = true;
         detector.endSuspicion(update.process());
         boolean wasAlive = known != null && known.lives();
-        boolean isRefutation =
-                suspicions.remove(update.process()) != null || known != null && !wasAlive;
+        boolean wasSuspect = suspicions.remove(update.process()) != null;
+        boolean isRefutation = wasSuspect || known != null && !wasAlive;
+        if (wasSuspect && update.lives()) {
+            log.debug("suspect member refuted failure report: node={}", update.name());
+        }
+        if (known == null || known.state() != update.state()) {
+            log.debug(
+                    "member state changed: node={} from={} to={} incarnation={} version={}",
+                    update.name(),
+                    known == null ? "NONE" : known.state(),
+                    update.state(),
+                    update.incarnation(),
+                    update.version());
+        }
         if (known != null && wasAlive != update.lives()) {
+            boolean hasFailed = update.state() == State.FAILED;
+            String departure = hasFailed ? "failed" : "left";
             node.log(
-                    "member %s: node=%s address=%s:%d",
-                    wasAlive ? "gone" : "is back", update.name(), update.address(), update.port());
+                    hasFailed ? Level.WARN : Level.INFO,
+                    "gossip member %s: node=%s address=%s:%d",
+                    wasAlive ? departure : "recovered",
+                    update.name(),
+                    update.address(),
+                    update.port());
         }
         if (isNews) {
             dissemination.add(update, from, update.state() == State.ALIVE && !isRefutation);
         }
         for (MemberRecord earlier : past) {
             if (update.replaces(earlier)) {
-                confirm(earlier.process(), true); // if it had another name
+                confirm(
+                        earlier.process(),
+                        true); // This matters only if the earlier process had a different name.
             }
         }
     }
 
-    // The name
+    // Name conflicts
 
-    /** What a member says of this node, or of another process that has its name or ID. */
+    /**
+     * Handles a gossiped record of this process, or of another process with this node's name or ID.
+     */
     private void onUpdateOfSelf(MemberRecord update) {
         if (update.process().equals(node.id()) || isOwnPast(update) || !update.lives()) {
             if (node.refutes(update)) {
+                log.debug(
+                        "refuting record about this node: state={} incarnation={} version={}",
+                        update.state(),
+                        update.incarnation(),
+                        update.version());
                 announce();
                 onAbsence();
             }
         } else {
-            // The sender may not know yet that the other is dead, so the other is asked itself.
+            // The sender may not know yet that the other process has exited, so contact that
+            // process directly.
             dissemination.greet(update);
             MemberRecord older = node.olderRival;
             boolean hasYielded = older != null && older.process().equals(update.process());
@@ -625,8 +742,9 @@ class MembershipProtocol {
     }
 
     /**
-     * Another process, which answers itself, has this node's name or id. At this node's own address
-     * that is its own past; elsewhere the one that has run longer keeps the name.
+     * Handles a direct message from another process that has this node's name or ID. A message from
+     * this node's address comes from its previous process and is ignored. Otherwise the process
+     * with the longer uptime keeps the name.
      */
     private void onNameConflict(MemberRecord record, long upMillis) {
         if (isOwnPast(record)) {
@@ -643,8 +761,10 @@ class MembershipProtocol {
         if (nameConflict.claimed(time())) {
             node.act(new ProtocolAction.GiveUp(record.refusal()));
         } else if (nameConflict.isAccepted()) {
-            String line = "name conflict, this agent goes on without being seen by others: ";
-            node.act(new ProtocolAction.Log(true, line + record.refusal()));
+            String line =
+                    "node name conflict; this agent keeps running but is not visible to "
+                            + "other members: ";
+            node.act(new ProtocolAction.Log(Level.ERROR, line + record.refusal()));
         }
         claimSoon(record);
     }
@@ -659,7 +779,9 @@ class MembershipProtocol {
         nextClaim = Math.min(nextClaim, clock.now() + interval);
     }
 
-    /** Asks the process that has this node's name. */
+    /**
+     * Contacts the process that has this node's name or ID, to check whether it is still running.
+     */
     private void claimName() {
         nextClaim = ProbeTarget.NEVER;
         if (rival != null) {

@@ -3,18 +3,30 @@ package registry.agent.gossip;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 
 /**
- * Decides whether this node may have its name and node ID. Only a process at another address that
- * answers this node itself can dispute them, because other members may not know yet that it is
- * dead; and only until the cluster has accepted this node. Times are in milliseconds. One lock.
+ * The state that decides whether this node may keep its name and node ID.
+ *
+ * <ul>
+ *   <li>A <em>report</em> by another member that the name is taken only delays startup, because the
+ *       reporter may not know yet that the holder has exited.
+ *   <li>A <em>claim</em> is a direct message from an older process at another address. If claims
+ *       continue for {@link #CONFLICT_TIMEOUT_MILLIS}, this node must stop, unless the cluster has
+ *       already accepted it.
+ * </ul>
+ *
+ * <p>All times are in milliseconds. This class is thread-safe.
  */
 final class NameConflictResolver {
     private static final long WELCOME = 1_000;
 
-    /** A dispute is over when it was not repeated for so long. It is each half second. */
+    /**
+     * The time without a new report or claim after which a conflict is over. An active conflict is
+     * repeated every 500 ms.
+     */
     private static final long QUIET = 2_500;
 
     /**
-     * After so long a dispute this node gives up. The death of a process is noticed in less time.
+     * How long claims must continue before this node gives up. A silent process is detected as
+     * failed in less time.
      */
     private static final long DISPUTE = 8_000;
 
@@ -36,7 +48,7 @@ final class NameConflictResolver {
     @GuardedBy("this")
     private boolean accepted;
 
-    /** Lasts as long as it is repeated within {@link #QUIET}. */
+    /** A series of reports or claims that are at most {@link #QUIET_PERIOD_MILLIS} apart. */
     private static final class Dispute {
         static final long NEVER = Long.MIN_VALUE / 2;
 
@@ -59,12 +71,15 @@ final class NameConflictResolver {
         }
     }
 
-    /** A member has sent this node its list of members. */
+    /** Records that another member has sent member records to this node. */
     synchronized void welcome() {
         welcomed = true;
     }
 
-    /** Other members are in the view. A node that has been among them for a while is accepted. */
+    /**
+     * Records that this node currently has neighbors. A node counts as accepted once enough time
+     * has passed since it first had any, provided that no claim is active.
+     */
     synchronized void metOthers(long now) {
         if (!metOthers) {
             metOthers = true;
@@ -76,7 +91,8 @@ final class NameConflictResolver {
     }
 
     /**
-     * Records that a server has stored this node's record. From then on, the node keeps running.
+     * Records that a server has stored this node's record. From then on, a name conflict no longer
+     * stops this node.
      */
     synchronized void accept() {
         accepted = true;
@@ -90,21 +106,26 @@ final class NameConflictResolver {
         return accepted;
     }
 
-    /** A member reports that another has the name. The start waits for an answer of that one. */
+    /**
+     * Records a report that another process has this node's name or ID. Startup waits for that
+     * process to respond.
+     */
     synchronized void doubted(long now) {
         doubts.add(now);
         welcomed = true;
     }
 
-    /** Ends the doubt, because no process listens at the address of the reported holder. */
+    /**
+     * Discards the reports, because no process is listening at the address of the reported holder.
+     */
     synchronized void rivalIsDown() {
         doubts.last = Dispute.NEVER;
     }
 
     /**
-     * * A process at another address, which has run longer, has claimed the name or ID itself.
+     * Records a claim to this node's name or ID by an older process at another address.
      *
-     * @return whether this node has to give up
+     * @return whether this node must give up
      */
     synchronized boolean claimed(long now) {
         claims.add(now);
@@ -113,10 +134,11 @@ final class NameConflictResolver {
     }
 
     /**
-     * Returns whether the startup may continue, because no other process disputes the name.
+     * Returns whether startup may continue, because no other process disputes the name.
      *
-     * @param others whether there are other members
-     * @param since when this node came to them
+     * @param expectsOthers whether other members may exist, in which case startup waits up to one
+     *     second for their records
+     * @param since the time at which this node started to wait
      */
     synchronized boolean passes(long now, boolean others, long since) {
         boolean greeted = !others || welcomed || now - since >= WELCOME;

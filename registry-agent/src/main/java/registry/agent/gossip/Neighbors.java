@@ -12,22 +12,26 @@ import java.util.Set;
 import java.util.UUID;
 
 /**
- * Which members watch each other: in a small cluster all, in a larger one the neighbours in three
- * rings, each in a random order of its own. The order follows from the IDs of the processes, so
- * that members that know the same others agree without a word.
+ * The members that a process monitors and gossips with. In a small cluster, all members are
+ * neighbors. In a larger cluster, the members are arranged in three rings, each in a different
+ * pseudorandom order, and a member's neighbors are its predecessor and successor in each ring. The
+ * order depends only on the process IDs, so nodes with the same member table compute the same rings
+ * without coordination.
  *
- * @param next those that news is passed on to: the next one in each ring
+ * @param all the neighbors by process ID
+ * @param successors the neighbors to which updates are forwarded: the next member in each ring, or
+ *     all neighbors in a small cluster
  */
 record Neighbors(Map<UUID, MemberRecord> all, Set<UUID> next) {
-    /** Up to so many members all watch each other. */
+    /** The largest cluster size at which all members monitor each other. */
     static final int ALL = 8;
 
     private static final int RINGS = 3;
 
     /**
-     * The neighbours of a process, itself excluded.
+     * Computes the neighbors of a process, which never include the process itself.
      *
-     * @param members also those that are not alive, which are nobody's neighbours
+     * @param members the known members; those that are not live are ignored
      */
     static Neighbors of(UUID process, Collection<MemberRecord> members) {
         List<MemberRecord> others = new ArrayList<>(members.size());
@@ -59,7 +63,10 @@ record Neighbors(Map<UUID, MemberRecord> all, Set<UUID> next) {
         return new Neighbors(chosen, next);
     }
 
-    /** Mixes as MurmurHash3 does at its end. */
+    /**
+     * Returns the position of a process in a ring, using the MurmurHash3 finalizer as the hash
+     * function.
+     */
     private static long place(UUID process, int ring) {
         long mixed = process.getLeastSignificantBits() + ring * process.getMostSignificantBits();
         mixed = (mixed ^ mixed >>> 33) * 0xff51afd7ed558ccdL;

@@ -3,7 +3,10 @@ package registry.agent.gossip;
 import java.net.InetSocketAddress;
 import java.util.UUID;
 
-/** Another process that {@link FailureDetector} watches or probes; all times are this node's. */
+/**
+ * The state that {@link FailureDetector} keeps for one monitored process. All times are in
+ * milliseconds on this node's {@link LocalClock}.
+ */
 final class ProbeTarget {
     static final long NEVER = Long.MAX_VALUE;
 
@@ -12,13 +15,16 @@ final class ProbeTarget {
     final String name;
     final InetSocketAddress at;
 
-    /** Watched for as long as both live; else only until it has answered. */
+    /**
+     * Whether the process is monitored continuously. Any other process is monitored only until it
+     * responds.
+     */
     boolean isNeighbour;
 
-    /** A neighbour to which updates are passed on. */
+    /** Whether the process is a neighbor to which updates are forwarded. */
     boolean isNext;
 
-    /** When its last message came, or since when it is watched. */
+    /** The arrival time of the last message from the process, or the time when monitoring began. */
     long aliveAt;
 
     boolean wasHeard;
@@ -32,10 +38,16 @@ final class ProbeTarget {
     /** Whether the process keeps responding to pings although its heartbeats do not arrive. */
     boolean heartbeatsMissing;
 
-    /** When to probe it though it is not silent yet. */
+    /**
+     * The time at which probing starts even if the process has not been silent for long, or {@link
+     * #NEVER}.
+     */
     long suspectAt = NEVER;
 
-    /** It is not restarting if nobody listens on its port: it has ended for good. */
+    /**
+     * Whether a refused connection means that the process has exited permanently and is not
+     * restarting.
+     */
     boolean endsWhenRefused;
 
     boolean hasEnded;
@@ -46,7 +58,7 @@ final class ProbeTarget {
     long nextProbe;
     int probes;
 
-    /** When a connection to its port was refused last. */
+    /** The time when a connection to the process was last refused. */
     long refusedAt = Long.MIN_VALUE / 2;
 
     ProbeTarget(MemberRecord record, InetSocketAddress at, long now) {

@@ -3,46 +3,57 @@ package registry.agent.gossip;
 import java.net.InetSocketAddress;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.event.Level;
 
-/** What {@link MembershipProtocol} wants to be done; {@link GossipEventLoop} does it. */
+/** An action that {@link MembershipProtocol} requests and {@link GossipEventLoop} executes. */
 sealed interface ProtocolAction {
-    /** What {@link GossipMembership} does. */
+    /** An action that is handled by {@link GossipMembership} and is not a network operation. */
     sealed interface ForAgent extends ProtocolAction {}
 
     record Send(Datagram datagram, InetSocketAddress to) implements ProtocolAction {}
 
-    /** Send a message over TCP. */
+    /** A request to send a message over TCP. */
     record SendMessage(List<InetSocketAddress> to, GossipMessage message)
             implements ProtocolAction {}
 
     /**
-     * Ping a process over TCP, or answer such a ping.
+     * A request to send a TCP ping or the response to one.
      *
-     * @param wantsAck false: this is the answer
+     * @param wantsAck true for a ping, false for a response
      */
     record Ping(InetSocketAddress to, boolean wantsAck) implements ProtocolAction {}
 
     /**
-     * Close the connection to a dead process: the next one there is refused as long as it is open.
+     * A request to close the connection to a failed process. While it stays open, the transport
+     * rejects connections from a new process at that address.
      */
     record Disconnect(InetSocketAddress from) implements ProtocolAction {}
 
-    /** An event, an order for the keyring or what has become of one has arrived. */
+    /** A received user event, keyring request or keyring response. */
     record Deliver(GossipMessage message) implements ForAgent {}
 
-    /** A node responded at a join address. The node may belong to another datacenter. */
+    /**
+     * A notification that a node responded at a join address. The node may belong to another
+     * datacenter.
+     */
     record JoinResponse(String joinAddress, MemberRecord responder) implements ForAgent {}
 
-    /** A node of another datacenter tried to join this node, or responded at a join address. */
+    /**
+     * A notification that a node of another datacenter tried to join this node or responded at a
+     * join address.
+     */
     record WrongDatacenter(MemberRecord member) implements ForAgent {}
 
-    /** A server has received this node's first announcement, or no server is known. */
+    /**
+     * A notification that a server has received this node's first announcement, or that no server
+     * is known.
+     */
     record Announced() implements ForAgent {}
 
-    /** All neighbours know that this node leaves. */
+    /** A notification that all neighbors have acknowledged that this node is leaving. */
     record Left() implements ForAgent {}
 
-    /** The member table has changed. */
+    /** A notification that the member table has changed. */
     record Changed() implements ForAgent {}
 
     /**
@@ -52,8 +63,8 @@ sealed interface ProtocolAction {
      */
     record HeartbeatsMissing(@Nullable MemberRecord neighbor) implements ForAgent {}
 
-    /** This node's name or id is another's: it can't go on. */
+    /** A notification that this node must stop because another process has its name or ID. */
     record GiveUp(String reason) implements ForAgent {}
 
-    record Log(boolean isError, String line) implements ForAgent {}
+    record Log(Level level, String line) implements ForAgent {}
 }

@@ -5,50 +5,50 @@ import java.util.Collection;
 import java.util.SortedMap;
 import java.util.UUID;
 
-/** What happens to a node, as {@link MembershipProtocol} takes it in. */
+/** An input to {@link MembershipProtocol}. */
 sealed interface ProtocolEvent {
     /**
-     * The time that {@link MembershipProtocol#wakeAt} named has come.
+     * A timer tick, which is due at the time that {@link MembershipProtocol#wakeAt} returns.
      *
-     * @param wallMillis time of day, which records carry
+     * @param wallMillis the wall-clock time, which is used for the timestamps in member records
      */
     record Tick(long wallMillis) implements ProtocolEvent {}
 
-    /** An attempt to join: the addresses at which members may be found. */
+    /** A join attempt, with the addresses at which members may be found. */
     record Seeds(Collection<Seed> seeds) implements ProtocolEvent {}
 
-    /** The agent's startup has completed, so this node becomes visible to the other members. */
+    /** The completion of the agent's startup, which makes this node visible to other members. */
     record Started() implements ProtocolEvent {}
 
     record Packet(Datagram datagram, InetSocketAddress from) implements ProtocolEvent {}
 
     /**
-     * A ping over TCP, or the answer to one.
+     * A received TCP ping or the response to one.
      *
-     * @param wantsAck false: this is the answer
+     * @param wantsAck true for a ping, false for a response
      */
     record Ping(UUID from, boolean wantsAck) implements ProtocolEvent {}
 
     record Message(UUID from, GossipMessage message) implements ProtocolEvent {}
 
-    /** A TCP connection to the port at this address has ended. */
+    /** The loss of the TCP connection to a gossip address. */
     record ConnectionLost(InetSocketAddress at) implements ProtocolEvent {}
 
-    /** Nobody listens at an address that a message was for. */
+    /** A refused attempt to connect to a gossip address. */
     record Refused(InetSocketAddress at) implements ProtocolEvent {}
 
-    /** This node has something for all members: an event, or an order for their keyrings. */
+    /** A request to broadcast a user event or a keyring operation to all members. */
     record Broadcast(GossipMessage message) implements ProtocolEvent {}
 
     record Publish(SortedMap<String, String> facts) implements ProtocolEvent {}
 
-    /** This node is about to leave on purpose. */
+    /** A request to leave the cluster gracefully. */
     record Leave() implements ProtocolEvent {}
 
     /**
-     * An operator declares a member that is not alive left.
+     * An operator's request to mark a member that is not alive as left.
      *
-     * @param prune and forgotten
+     * @param prune whether to remove the member from the member list as well
      */
     record ForceLeave(String name, boolean prune) implements ProtocolEvent {}
 }

@@ -27,10 +27,12 @@ import registry.common.net.IpAddresses;
 import registry.common.os.DurableFiles;
 
 /**
- * The addresses at which other members may be found: those of the configuration and of {@code
- * join}, whose names are resolved each time, and the last known members, which are kept in the data
- * directory. The same file keeps the last incarnation, so that the next one is greater even if the
- * clock went back. One lock; resolving and writing happen outside it.
+ * The addresses at which other members may be found. They come from the configuration, from {@code
+ * join} requests, and from a file in the data directory that stores the last known members. Host
+ * names are resolved again for every attempt. The file also stores the last incarnation, so that
+ * the next one is greater even if the clock has moved backward.
+ *
+ * <p>This class is thread-safe. A slow DNS lookup or disk write does not block the other methods.
  */
 final class RetryJoin {
     private static final Logger LOG = LoggerFactory.getLogger(RetryJoin.class);
@@ -50,20 +52,22 @@ final class RetryJoin {
 
     private final Object fileLock = new Object();
 
-    /** Finds the addresses of a host. */
+    /** A resolver from host names to IP addresses. */
     interface Resolver {
         InetAddress[] resolve(String host) throws UnknownHostException;
     }
 
-    /** What the file holds. */
+    /** The JSON content of the member file. */
     record Memory(long incarnation, Map<String, String> members) {}
 
     /**
-     * @param resolver {@link InetAddress#getAllByName} except in tests
-     * @param names {@code host}, {@code host:port} or {@code [v6]:port}
-     * @param port where none is said
-     * @param file null: nothing is remembered
-     * @param isSelf this node's own addresses, which are never asked
+     * Loads the member file and chooses the incarnation of this process.
+     *
+     * @param resolver {@link InetAddress#getAllByName}, except in tests
+     * @param names the join addresses, as {@code host}, {@code host:port} or {@code [v6]:port}
+     * @param port the port for addresses that do not specify one
+     * @param file the member file, or null to store nothing
+     * @param isSelf a test for this node's addresses, which are never contacted
      */
     RetryJoin(
             Resolver resolver,
@@ -88,12 +92,18 @@ final class RetryJoin {
         try {
             return Json.read(Files.readAllBytes(file), Memory.class);
         } catch (IOException | UncheckedIOException e) {
-            LOG.warn("last members not readable: file={} error={}", file, DurableFiles.reason(e));
+            LOG.warn(
+                    "failed to read last known members: file={} error=\"{}\"",
+                    file,
+                    DurableFiles.reason(e));
             return new Memory(0, Map.of());
         }
     }
 
-    /** Greater than that of any process before on the same data directory. */
+    /**
+     * Returns an incarnation that is greater than the initial incarnation of every earlier process
+     * with the same data directory.
+     */
     long incarnation() {
         return incarnation;
     }
@@ -103,8 +113,8 @@ final class RetryJoin {
     }
 
     /**
-     * Whether there may be others: this node's own addresses do not count. Names do, as they may
-     * stand for more addresses later.
+     * Returns whether any seed could be another node. This node's IP addresses do not count. Host
+     * names always count, because they may resolve to more addresses later.
      */
     boolean hasOthers() {
         return !remembered.isEmpty() || !names().stream().allMatch(this::isOwnAddress);
@@ -146,10 +156,10 @@ final class RetryJoin {
             try {
                 resolved.addAll(resolve(name));
             } catch (UnknownHostException e) {
-                // The parameters of a cloud's discovery may hold its credentials.
+                // Cloud auto-join parameters may contain credentials, so they are not logged.
                 LOG.warn(
-                        "join address not resolved: name={}",
-                        name.contains("=") ? "(parameters of a discovery)" : name);
+                        "failed to resolve join address: name={}",
+                        name.contains("=") ? "(cloud auto-join parameters hidden)" : name);
             }
         }
         resolved.removeIf(isSelf);
@@ -157,10 +167,10 @@ final class RetryJoin {
     }
 
     /**
-     * Replaces the remembered members, which let a cluster find itself again after all its agents
+     * Replaces the remembered members, which allow a cluster to form again after all its agents
      * have restarted. Does not block.
      *
-     * @return whether the members have changed, so that {@link #write} has to be called
+     * @return whether the members have changed, in which case the caller must call {@link #write}
      */
     boolean remember(Collection<MemberRecord> members) {
         Map<String, String> next = new TreeMap<>();
@@ -184,14 +194,18 @@ final class RetryJoin {
                 DurableFiles.replace(file, Json.write(new Memory(incarnation, remembered)));
             }
         } catch (IOException e) {
-            LOG.warn("members not remembered: file={} error={}", file, DurableFiles.reason(e));
+            LOG.warn(
+                    "failed to save last known members: file={} error=\"{}\"",
+                    file,
+                    DurableFiles.reason(e));
         }
     }
 
     /**
-     * All addresses of a name. May block.
+     * Resolves a join address to all of its socket addresses. May block.
      *
-     * @throws UnknownHostException also for a port that is none
+     * @throws UnknownHostException if the host cannot be resolved, or the address or port is
+     *     invalid
      */
     List<InetSocketAddress> resolve(String name) throws UnknownHostException {
         HostPort at;

@@ -3,11 +3,13 @@ package registry.agent.gossip;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An event that a user fired; JSON as in {@code /v1/event/list}. Source: Consul 1.9.8.
+ * A user event, with the JSON format of {@code /v1/event/list} in Consul 1.9.8.
  *
- * @param payload base64
- * @param nodeFilter regular expression, empty for all; so are the others
- * @param lTime number in the order of events, 0 in the answer to who fired it
+ * @param payload the payload, which is Base64-encoded in JSON; may be null
+ * @param nodeFilter a regular expression for node names, or an empty string to match all nodes. The
+ *     service and tag filters work the same way.
+ * @param lTime the Lamport time, which orders events; 0 in the response to the client that fired
+ *     the event
  */
 public record UserEvent(
         String id,

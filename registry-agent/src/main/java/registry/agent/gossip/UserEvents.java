@@ -9,11 +9,11 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
 
 /**
- * The last user events that this node has seen, oldest first, each once. One lock, memory only;
- * listeners are called outside it.
+ * An in-memory buffer of the most recent user events, oldest first and without duplicates. This
+ * class is thread-safe. Listeners are called without holding its lock.
  */
 public final class UserEvents {
-    /** As many as Consul keeps. */
+    /** The buffer size, which matches Consul's. */
     static final int KEPT = 256;
 
     @GuardedBy("this")
@@ -25,12 +25,17 @@ public final class UserEvents {
     @GuardedBy("this")
     private long time = 1;
 
-    /** Events that are not {@code wanted} pass by; without this call all are kept. */
+    /**
+     * Sets the filter for future events. Events that do not match are not stored. By default, all
+     * events are stored.
+     */
     public void keepOnly(Predicate<UserEvent> wanted) {
         meant = wanted;
     }
 
-    /** A number greater than that of every event seen. */
+    /**
+     * Increments the Lamport clock and returns a time greater than that of every event seen so far.
+     */
     synchronized long nextTime() {
         return ++time;
     }
@@ -57,7 +62,10 @@ public final class UserEvents {
         return new ArrayList<>(events);
     }
 
-    /** Calls the listener at each event; what is returned ends that. */
+    /**
+     * Registers a listener that is called after each stored event, and returns a callback that
+     * unregisters it.
+     */
     public Runnable watch(Runnable listener) {
         listeners.add(listener);
         return () -> listeners.remove(listener);

@@ -1,4 +1,7 @@
-/** Who is in the cluster, and who is alive. */
+/**
+ * Cluster membership, failure detection, user events and keyring management over gossip. {@code
+ * MembershipProtocol} describes the protocol.
+ */
 @NullMarked
 package registry.agent.gossip;
 

@@ -11,9 +11,9 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Accepts connections of members only. Each handshake runs on a virtual thread, so that a stranger
- * who sends nothing blocks no member, and {@code accept} returns a connection after its handshake.
- * The thread {@code gossip-accept} accepts for TCP.
+ * A server socket whose {@code accept} returns only connections that have completed the gossip
+ * handshake. The {@code gossip-accept} thread accepts TCP connections, and each handshake runs on a
+ * separate virtual thread, so that a silent client cannot block other members.
  */
 final class AuthenticatingServerSocket extends ServerSocket {
     private static final long PAUSE_NANOS = 100_000_000;
@@ -23,7 +23,10 @@ final class AuthenticatingServerSocket extends ServerSocket {
     private final Thread acceptor =
             Thread.ofPlatform().daemon().name("gossip-accept").unstarted(this::run);
 
-    /** Empty: closed. */
+    /**
+     * The connections that have completed the handshake. An empty element signals that this socket
+     * is closed.
+     */
     private final BlockingQueue<Optional<GossipSocket>> admitted = new LinkedBlockingQueue<>();
 
     AuthenticatingServerSocket(GossipSockets sockets) throws IOException {
@@ -75,7 +78,7 @@ final class AuthenticatingServerSocket extends ServerSocket {
         super.close();
         admitted.add(Optional.empty());
         try {
-            acceptor.join(END); // the port is free when no thread accepts on it
+            acceptor.join(END); // The port is released only after the acceptor has returned.
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -24,17 +24,17 @@ import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
 
 /**
- * A TCP connection between members, encrypted or plain. Writing never blocks: a frozen peer holds
- * up nobody. {@code connect} blocks until the handshake is over.
+ * An encrypted or plaintext TCP connection between members. Writes are queued and never block, so a
+ * frozen peer cannot stall the sender. {@code connect} blocks until the handshake has finished.
  */
 final class GossipSocket extends Socket {
-    /** The first bytes of JGroups' TCP transport. */
+    /** The magic bytes with which the JGroups TCP transport starts a connection. */
     private static final byte[] COOKIE = "bela".getBytes(StandardCharsets.US_ASCII);
 
     private static final int MAX_ADDRESS = 64;
     private static final int BUFFER = 8 << 10;
 
-    /** Bytes that may wait to be sent; then the peer is given up. */
+    /** The maximum amount of unsent data. The connection is closed if this limit is exceeded. */
     private static final int MAX_QUEUED = 8 << 20;
 
     private static final byte[] END = {};
@@ -42,7 +42,7 @@ final class GossipSocket extends Socket {
     private final GossipSockets sockets;
     private final Outgoing outgoing = new Outgoing();
 
-    /** Null before the handshake is over. */
+    /** The established session, or null until the handshake has finished. */
     private volatile @Nullable Session session;
 
     GossipSocket(GossipSockets sockets) {
@@ -69,7 +69,7 @@ final class GossipSocket extends Socket {
                                     buffered(),
                                     super.getOutputStream()));
         } catch (IOException e) {
-            sockets.logRefusal("not let in by gossip peer", getInetAddress(), e);
+            sockets.logRefusal("gossip peer rejected connection", getInetAddress(), e);
             end();
             throw e;
         }
@@ -103,27 +103,29 @@ final class GossipSocket extends Socket {
     }
 
     /**
-     * The handshake of an incoming connection. Also reads the first bytes of JGroups' transport
-     * ahead, so that the transport need not wait for them. Blocks.
+     * Performs the handshake of an incoming connection. Also reads ahead the JGroups connection
+     * header, so that the transport's acceptor does not have to wait for it. Blocks.
      *
-     * @return whether the connection may be used
+     * @return whether the connection should be passed to the transport; false if it was rejected or
+     *     was only a probe
      */
     boolean admit() {
         GossipSockets.later(sockets.handshakeTimeout, this::giveUp);
         try {
             if (!sockets.keyring().admits(getInetAddress())) {
                 throw new HandshakeRejectedException(
-                        "its address is in no network of serf_lan_allowed_cidrs");
+                        "the peer's address is not in serf_lan_allowed_cidrs");
             }
             Session admitted = answer();
             IdentityProbe.Request probed =
                     admitted == null ? null : IdentityProbe.read(admitted.in());
             if (admitted == null || (probed == null && !hasGreeted(admitted.in()))) {
-                throw new IOException("not a member, or only a probe");
+                throw new IOException(
+                        "the connection is a reachability probe or does not use the gossip protocol");
             }
             if (!Admission.of(sockets.keyring()).admitsToGossip(admitted.key() != null)) {
                 throw new HandshakeRejectedException(
-                        "it does not encrypt its gossip, and this node does");
+                        "the peer does not encrypt gossip, but this node requires encryption");
             }
             if (probed != null) {
                 IdentityProbe.respond(admitted, sockets.probeResponder.respondTo(probed));
@@ -133,13 +135,16 @@ final class GossipSocket extends Socket {
             begin(admitted);
             return !isClosed();
         } catch (IOException e) {
-            sockets.logRefusal("gossip peer not let in", getInetAddress(), e);
+            sockets.logRefusal("rejected gossip connection", getInetAddress(), e);
             end();
             return false;
         }
     }
 
-    /** Null when the other end only probes. */
+    /**
+     * Runs the server side of the handshake, or returns a plaintext session if the peer does not
+     * start one. Returns null if the peer is only probing.
+     */
     private @Nullable Session answer() throws IOException {
         InputStream in = buffered();
         in.mark(COOKIE.length);
@@ -151,7 +156,10 @@ final class GossipSocket extends Socket {
         return new Session(in, super.getOutputStream(), null);
     }
 
-    /** Reads ahead: cookie, version, size of the address, address. */
+    /**
+     * Returns whether the stream starts with a JGroups connection header: cookie, version, address
+     * length and address. A valid header is left unconsumed.
+     */
     private static boolean hasGreeted(InputStream ahead) throws IOException {
         ahead.mark(COOKIE.length + 2 * Short.BYTES + MAX_ADDRESS);
         var in = new DataInputStream(ahead);
@@ -197,13 +205,13 @@ final class GossipSocket extends Socket {
         try {
             close();
         } catch (IOException e) {
-            // It is over either way.
+            // The connection is being discarded, so a failure to close it does not matter.
         }
     }
 
     /**
-     * Queues what is written, for a thread that sends it. A peer that is too far behind is given
-     * up.
+     * An output stream that queues data for a sender thread and closes the connection if the peer
+     * falls too far behind.
      */
     private final class Outgoing extends OutputStream {
         private final BlockingQueue<byte[]> queue = new LinkedBlockingQueue<>();
@@ -214,7 +222,7 @@ final class GossipSocket extends Socket {
             write(new byte[] {(byte) value}, 0, 1);
         }
 
-        /** JGroups writes whole messages. */
+        /** Queues the data as one chunk. JGroups writes a whole message in each call. */
         @Override
         public void write(byte[] bytes, int offset, int length) throws IOException {
             if (isClosed()) {
@@ -222,7 +230,7 @@ final class GossipSocket extends Socket {
             }
             if (queued.addAndGet(length) > MAX_QUEUED) {
                 end();
-                throw new SocketException("the other side takes nothing");
+                throw new SocketException("send queue is full because the peer is not reading");
             }
             queue.add(Arrays.copyOfRange(bytes, offset, offset + length));
         }

@@ -24,19 +24,28 @@ import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
 import registry.rpc.membership.MembershipView.ProbeResult;
 
-/** Makes the TCP connections of gossip, and ends those that use a key when it is removed. */
+/**
+ * The factory for gossip TCP connections. When a key is removed from the keyring, it closes the
+ * connections that use that key.
+ */
 public final class GossipSockets extends DefaultSocketFactory {
     private static final Logger LOG = LoggerFactory.getLogger(GossipSockets.class);
     private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(5);
 
-    /** Time for messages that are on their way when a key is removed, as the answer to that. */
+    /**
+     * The delay between removing a key and closing its connections, so that messages in transit,
+     * such as the response to the removal, can still arrive.
+     */
     private static final Duration GRACE = Duration.ofMillis(300);
 
     private final Keyring ring;
     final Duration handshakeTimeout;
     final Set<GossipSocket> encrypted = ConcurrentHashMap.newKeySet();
 
-    /** Connections that others have begun. All agents of a test cluster may have one address. */
+    /**
+     * The limiter for incoming connections. The per-address limit is high because all agents of a
+     * test cluster may share one address.
+     */
     final ConnectionLimiter<GossipSocket> incoming =
             new ConnectionLimiter<>(
                     Math.min(2048, FileDescriptorLimit.share(1)), 512, GossipSocket::end);
@@ -75,10 +84,11 @@ public final class GossipSockets extends DefaultSocketFactory {
     }
 
     /**
-     * Checks that a member at that address accepts this node. Blocks.
+     * Checks that the agent at an address accepts this node's encryption settings. Blocks.
      *
-     * @throws HandshakeRejectedException when it does not
-     * @throws IOException when no member answers
+     * @param timeoutMillis the timeout for connecting and for each read
+     * @throws HandshakeRejectedException if the agent rejects this node
+     * @throws IOException if no agent responds
      */
     public void probe(InetSocketAddress at, int millis) throws IOException {
         try (var socket = new Socket()) {
@@ -105,7 +115,10 @@ public final class GossipSockets extends DefaultSocketFactory {
                                 .forEach(GossipSocket::end));
     }
 
-    /** Logs a connection that this node or the other end refused, of each host now and then. */
+    /**
+     * Logs a handshake that this node or the peer rejected, rate-limited for each host. Ignores
+     * other I/O errors.
+     */
     void logRefusal(String event, @Nullable InetAddress peer, IOException why) {
         if (why instanceof HandshakeRejectedException && refusals.allows(event + peer)) {
             String address = peer == null ? "unknown" : peer.getHostAddress();

@@ -1,4 +1,7 @@
-/** Gossip that only holders of a key can read, forge or join. */
+/**
+ * Encrypted and authenticated gossip connections. When encryption is enforced, only nodes that have
+ * a gossip key can join the cluster or read and send its messages.
+ */
 @NullMarked
 package registry.agent.gossip.encryption;
 
