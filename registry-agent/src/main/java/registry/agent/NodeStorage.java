@@ -102,7 +102,7 @@ final class NodeStorage {
 
     /** Whether this is a server that does not know its peers from its disk. */
     boolean looksForCluster(GossipMembership gossip) {
-        return disk != null && !disk.hasPeers() && gossip.seeks();
+        return disk != null && !disk.hasPeers() && gossip.hasSeeds();
     }
 
     private GossipMembership gossip(String nodeId) {

@@ -63,7 +63,7 @@ public final class ConnectivityCheck {
         }
         ProbeResult fromNeighbor =
                 IdentityProbe.sendIndirect(
-                        Objects.requireNonNull(neighbor.at()), identity(self), keyring);
+                        Objects.requireNonNull(neighbor.socketAddress()), identity(self), keyring);
         if (fromNeighbor != ProbeResult.RUNNING) {
             return Optional.of(unreachable(self, neighbor));
         }
@@ -78,14 +78,15 @@ public final class ConnectivityCheck {
      */
     ProbeResult probeMember(String nodeId) {
         return table.all().stream()
-                .filter(member -> member.lives() && member.id().equals(nodeId))
+                .filter(member -> member.isLive() && member.id().equals(nodeId))
                 .findFirst()
                 .map(this::probe)
                 .orElse(ProbeResult.NOT_FOUND);
     }
 
     private ProbeResult probe(MemberRecord member) {
-        return IdentityProbe.send(Objects.requireNonNull(member.at()), identity(member), keyring);
+        return IdentityProbe.send(
+                Objects.requireNonNull(member.socketAddress()), identity(member), keyring);
     }
 
     private static Identity identity(MemberRecord member) {

@@ -39,23 +39,23 @@ record Datagram(Kind kind, UUID source, UUID receiver, UUID target, InetSocketAd
         SUSPECT
     }
 
-    byte[] bytes() {
+    byte[] encode() {
         ByteBuffer out = ByteBuffer.allocate(MAX_BYTES);
         out.putInt(MAGIC).put((byte) kind.ordinal());
-        write(out, source);
-        write(out, receiver);
-        write(out, target);
+        writeUuid(out, source);
+        writeUuid(out, receiver);
+        writeUuid(out, target);
         byte[] ip = address.getAddress().getAddress();
         out.put((byte) ip.length).put(ip).putShort((short) address.getPort());
         return Arrays.copyOf(out.array(), out.position());
     }
 
-    private static void write(ByteBuffer out, UUID id) {
+    private static void writeUuid(ByteBuffer out, UUID id) {
         out.putLong(id.getMostSignificantBits()).putLong(id.getLeastSignificantBits());
     }
 
     /** Decodes a datagram, or returns null if it is malformed or belongs to another protocol. */
-    static @Nullable Datagram read(byte[] bytes, int length) {
+    static @Nullable Datagram decode(byte[] bytes, int length) {
         ByteBuffer in = ByteBuffer.wrap(bytes, 0, length);
         try {
             if (in.getInt() != MAGIC) {

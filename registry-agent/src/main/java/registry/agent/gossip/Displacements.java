@@ -59,7 +59,7 @@ final class Displacements {
                     MemberRecord current =
                             node.table
                                     .find(held.holder.name())
-                                    .filter(MemberRecord::lives)
+                                    .filter(MemberRecord::isLive)
                                     .orElse(null);
                     if (current != null && current.incarnation() > held.update.incarnation()) {
                         return true;

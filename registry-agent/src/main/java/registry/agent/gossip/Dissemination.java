@@ -32,50 +32,50 @@ class Dissemination {
     /**
      * The delay before a received update is forwarded, so that several updates share one message.
      */
-    private static final long SPREAD_DELAY = 50;
+    private static final long BATCH_DELAY_MILLIS = 50;
 
     /** The minimum interval between batches of non-urgent updates, such as a burst of joins. */
-    private static final long SPREAD_INTERVAL = 500;
+    private static final long BATCH_INTERVAL_MILLIS = 500;
 
-    static final long COMPARE_INTERVAL = 2_000;
+    static final long COMPARE_INTERVAL_MILLIS = 2_000;
 
     /**
      * The interval between table comparisons once the table has been unchanged for {@link
      * #IDLE_THRESHOLD_MILLIS}.
      */
-    private static final long RARE_COMPARE_INTERVAL = 10_000;
+    private static final long IDLE_COMPARE_INTERVAL_MILLIS = 10_000;
 
-    private static final long SETTLING = 30_000;
+    private static final long IDLE_THRESHOLD_MILLIS = 30_000;
 
     /**
      * The minimum interval between two full-table responses, multiplied by the number of members.
      */
-    private static final long EXCHANGE_INTERVAL = 50;
+    private static final long FULL_SYNC_INTERVAL_PER_MEMBER_MILLIS = 50;
 
     /** The number of recent broadcast IDs that are remembered to suppress duplicates. */
-    private static final int BROADCASTS = 1_000;
+    private static final int MAX_SEEN_BROADCASTS = 1_000;
 
     private final LocalNode node;
     private final LocalClock clock;
     private final FailureDetector detector;
 
     /** The updates that are waiting to be sent to the neighbors, by member name. */
-    private final Map<String, MemberRecord> updates = new LinkedHashMap<>();
+    private final Map<String, MemberRecord> pendingUpdates = new LinkedHashMap<>();
 
-    private long spreadAt = ProbeTarget.NEVER;
-    private long lastSpread = Long.MIN_VALUE / 2;
-    private final Map<UUID, Boolean> broadcasts = new LruMap<>(BROADCASTS);
+    private long nextFlushAt = ProbeTarget.NEVER;
+    private long lastFlushAt = Long.MIN_VALUE / 2;
+    private final Map<UUID, Boolean> seenBroadcasts = new LruMap<>(MAX_SEEN_BROADCASTS);
 
     private long nextComparison;
-    private long nextExchange = Long.MIN_VALUE;
+    private long nextFullSyncAt = Long.MIN_VALUE;
 
     /**
      * The table digest at the last periodic comparison. The next field holds the time when it last
      * changed.
      */
-    private long settled;
+    private long lastDigest;
 
-    private long settledAt;
+    private long digestChangedAt;
 
     /**
      * Creates the component for {@code node}, whose current neighbors are provided by {@code
@@ -85,16 +85,16 @@ class Dissemination {
         this.node = node;
         this.clock = node.clock;
         this.detector = detector;
-        nextComparison = clock.now() + COMPARE_INTERVAL;
-        settledAt = clock.now();
+        nextComparison = clock.now() + COMPARE_INTERVAL_MILLIS;
+        digestChangedAt = clock.now();
     }
 
     /**
      * Returns the time at which {@link #flush} is due, or {@link ProbeTarget#NEVER} if no update is
      * pending.
      */
-    long spreadAt() {
-        return spreadAt;
+    long nextFlushAt() {
+        return nextFlushAt;
     }
 
     // Sending messages
@@ -103,22 +103,22 @@ class Dissemination {
      * Sends a message that only the node with the ID in {@code to} accepts. Does nothing if {@code
      * to} is null.
      */
-    void tell(@Nullable MemberRecord to, GossipMessage message) {
-        InetSocketAddress address = to == null ? null : to.at();
+    void send(@Nullable MemberRecord to, GossipMessage message) {
+        InetSocketAddress address = to == null ? null : to.socketAddress();
         if (to != null && address != null) {
-            node.act(
+            node.emit(
                     new ProtocolAction.SendMessage(List.of(address), message.to(List.of(to.id()))));
         }
     }
 
     /** Sends this node's record together with records of other members. */
-    void tell(@Nullable MemberRecord to, List<MemberRecord> members) {
-        tell(to, GossipMessage.of(node.record(), clock.upMillis(), members));
+    void send(@Nullable MemberRecord to, List<MemberRecord> members) {
+        send(to, GossipMessage.of(node.record(), clock.upMillis(), members));
     }
 
     /** Requests a member's full table. */
-    void greet(MemberRecord to) {
-        tell(to, hello());
+    void requestTable(MemberRecord to) {
+        send(to, hello());
     }
 
     private GossipMessage hello() {
@@ -128,11 +128,11 @@ class Dissemination {
     /** Contacts a seed, and either requests its full table or only compares digests. */
     void contact(Seed seed, boolean wantsTable) {
         GossipMessage message = wantsTable ? hello() : comparison(0, List.of());
-        node.act(
+        node.emit(
                 new ProtocolAction.SendMessage(
                         List.of(seed.address()),
                         seed.isJoinAddress()
-                                ? message.in(new Envelope(List.of(), seed.addressText()))
+                                ? message.withEnvelope(new Envelope(List.of(), seed.addressText()))
                                 : message.to(List.of(seed.nodeId()))));
     }
 
@@ -142,10 +142,10 @@ class Dissemination {
      */
     void respondToJoin(MemberRecord to, String joinAddress) {
         var response = GossipMessage.of(node.record(), clock.upMillis(), List.of());
-        node.act(
+        node.emit(
                 new ProtocolAction.SendMessage(
-                        List.of(Objects.requireNonNull(to.at())),
-                        response.in(new Envelope(List.of(to.id()), joinAddress))));
+                        List.of(Objects.requireNonNull(to.socketAddress())),
+                        response.withEnvelope(new Envelope(List.of(to.id()), joinAddress))));
     }
 
     /**
@@ -154,16 +154,17 @@ class Dissemination {
      *
      * @param from the process from which the message was received, which is skipped; may be null
      */
-    void tellNeighbours(GossipMessage message, @Nullable UUID from) {
+    void sendToNeighbors(GossipMessage message, @Nullable UUID from) {
         List<ProbeTarget> receivers =
-                detector.neighbours().stream()
+                detector.neighbors().stream()
                         .filter(peer ->
-                                (peer.isNext || message.self() != null) && !peer.id.equals(from))
+                                (peer.isSuccessor || message.self() != null)
+                                        && !peer.id.equals(from))
                         .toList();
         if (!receivers.isEmpty()) {
-            node.act(
+            node.emit(
                     new ProtocolAction.SendMessage(
-                            receivers.stream().map(peer -> peer.at).toList(),
+                            receivers.stream().map(peer -> peer.address).toList(),
                             message.to(receivers.stream().map(peer -> peer.nodeId).toList())));
         }
     }
@@ -172,17 +173,17 @@ class Dissemination {
      * Reports an unresponsive process directly to all live servers, which is faster than gossiping
      * the update.
      */
-    void tellServers(ProbeTarget suspect) {
+    void reportToServers(ProbeTarget suspect) {
         for (MemberRecord member : node.table.all()) {
-            InetSocketAddress to = member.at();
+            InetSocketAddress to = member.socketAddress();
             if (member.server()
-                    && member.lives()
+                    && member.isLive()
                     && !member.process().equals(node.id())
                     && to != null) {
                 UUID server = member.process();
                 var datagram =
-                        new Datagram(Kind.SUSPECT, node.id(), server, suspect.id, suspect.at);
-                node.act(new ProtocolAction.Send(datagram, to));
+                        new Datagram(Kind.SUSPECT, node.id(), server, suspect.id, suspect.address);
+                node.emit(new ProtocolAction.Send(datagram, to));
             }
         }
     }
@@ -196,19 +197,21 @@ class Dissemination {
      * @param canWait whether the update may be delayed for batching; false for failures and
      *     refutations
      */
-    void add(MemberRecord update, @Nullable UUID from, boolean canWait) {
-        updates.put(update.name(), update);
-        long earliest = canWait ? Math.max(clock.now(), lastSpread + SPREAD_INTERVAL) : clock.now();
-        spreadAt = Math.min(spreadAt, from == null ? earliest : earliest + SPREAD_DELAY);
+    void enqueue(MemberRecord update, @Nullable UUID from, boolean canWait) {
+        pendingUpdates.put(update.name(), update);
+        long earliest =
+                canWait ? Math.max(clock.now(), lastFlushAt + BATCH_INTERVAL_MILLIS) : clock.now();
+        nextFlushAt =
+                Math.min(nextFlushAt, from == null ? earliest : earliest + BATCH_DELAY_MILLIS);
     }
 
-    void spread() {
-        MemberRecord own = updates.remove(node.record().name());
-        List<MemberRecord> others = List.copyOf(updates.values());
-        tellNeighbours(GossipMessage.of(own, clock.upMillis(), others), null);
-        updates.clear();
-        lastSpread = clock.now();
-        spreadAt = ProbeTarget.NEVER;
+    void flush() {
+        MemberRecord localRecord = pendingUpdates.remove(node.record().name());
+        List<MemberRecord> others = List.copyOf(pendingUpdates.values());
+        sendToNeighbors(GossipMessage.of(localRecord, clock.upMillis(), others), null);
+        pendingUpdates.clear();
+        lastFlushAt = clock.now();
+        nextFlushAt = ProbeTarget.NEVER;
     }
 
     /**
@@ -216,16 +219,17 @@ class Dissemination {
      * Ignores duplicates and messages that are not broadcasts.
      */
     void broadcast(UUID from, GossipMessage message) {
-        String name = message.broadcast();
-        if (name == null
-                || broadcasts.put(UUID.nameUUIDFromBytes(name.getBytes(UTF_8)), true) != null) {
+        String broadcastId = message.broadcastId();
+        if (broadcastId == null
+                || seenBroadcasts.put(UUID.nameUUIDFromBytes(broadcastId.getBytes(UTF_8)), true)
+                        != null) {
             return;
         }
         if (from.equals(node.id())) {
-            tellNeighbours(message.by(node.record(), clock.upMillis()), null);
+            sendToNeighbors(message.withOriginator(node.record(), clock.upMillis()), null);
         } else {
-            node.act(new ProtocolAction.Deliver(message));
-            tellNeighbours(message.forForwarding(), from);
+            node.emit(new ProtocolAction.Deliver(message));
+            sendToNeighbors(message.forForwarding(), from);
         }
     }
 
@@ -241,18 +245,21 @@ class Dissemination {
             return;
         }
         long digest = node.table.digest();
-        if (digest == settled) {
-            node.some(1, detector.neighbours(), peer -> !peer.isProbed).forEach(this::compare);
+        if (digest == lastDigest) {
+            node.sample(1, detector.neighbors(), peer -> !peer.isProbed).forEach(this::compare);
         } else {
-            settledAt = now;
+            digestChangedAt = now;
         }
-        settled = digest;
+        lastDigest = digest;
         nextComparison =
-                now + (now - settledAt > SETTLING ? RARE_COMPARE_INTERVAL : COMPARE_INTERVAL);
+                now
+                        + (now - digestChangedAt > IDLE_THRESHOLD_MILLIS
+                                ? IDLE_COMPARE_INTERVAL_MILLIS
+                                : COMPARE_INTERVAL_MILLIS);
     }
 
     void compare(ProbeTarget with) {
-        node.table.ofProcess(with.id).ifPresent(this::compare);
+        node.table.findByProcess(with.id).ifPresent(this::compare);
     }
 
     void compare(MemberRecord with) {
@@ -260,26 +267,27 @@ class Dissemination {
     }
 
     void compare(@Nullable MemberRecord with, int hop, List<MemberRecord> members) {
-        tell(with, comparison(hop, members));
+        send(with, comparison(hop, members));
     }
 
     private GossipMessage comparison(int hop, List<MemberRecord> members) {
-        var ours = new Comparison(hop, node.table.digest());
-        return GossipMessage.comparison(node.record(), clock.upMillis(), ours, members);
+        var local = new Comparison(hop, node.table.digest());
+        return GossipMessage.comparison(node.record(), clock.upMillis(), local, members);
     }
 
-    void onComparison(@Nullable MemberRecord from, Comparison theirs, List<MemberRecord> members) {
+    void onComparison(@Nullable MemberRecord from, Comparison remote, List<MemberRecord> members) {
         MemberTable table = node.table;
         long digest = table.digest();
-        boolean canWait = theirs.hop() == 0 && (digest != settled || clock.now() < nextExchange);
-        if (digest == theirs.digest() || theirs.hop() >= Comparison.LAST_HOP || canWait) {
+        boolean shouldDefer =
+                remote.hop() == 0 && (digest != lastDigest || clock.now() < nextFullSyncAt);
+        if (digest == remote.digest() || remote.hop() >= Comparison.LAST_HOP || shouldDefer) {
             return;
         }
         List<MemberRecord> all = table.all();
-        List<MemberRecord> news = theirs.hop() == 0 ? all : table.newerThan(members);
-        if (!news.isEmpty()) {
-            nextExchange = clock.now() + all.size() * EXCHANGE_INTERVAL;
-            compare(from, theirs.hop() + 1, news);
+        List<MemberRecord> newerRecords = remote.hop() == 0 ? all : table.newerThan(members);
+        if (!newerRecords.isEmpty()) {
+            nextFullSyncAt = clock.now() + all.size() * FULL_SYNC_INTERVAL_PER_MEMBER_MILLIS;
+            compare(from, remote.hop() + 1, newerRecords);
         }
     }
 }

@@ -46,37 +46,38 @@ import registry.rpc.membership.MembershipView.State;
  */
 class FailureDetector {
     private static final Logger log = LoggerFactory.getLogger(FailureDetector.class);
-    private static final long HEARTBEAT_INTERVAL = 800;
+    private static final long HEARTBEAT_INTERVAL_MILLIS = 800;
 
     /** How long a process may be silent before it is probed. */
-    static final long SILENCE = 2_000;
+    static final long SUSPECT_TIMEOUT_MILLIS = 2_000;
 
-    private static final long PROBE_INTERVAL = 200;
+    private static final long PROBE_INTERVAL_MILLIS = 200;
 
     /**
      * How long a process may be silent before it has failed. A five-second outage must be
      * tolerated, so the timeout also covers the heartbeat interval before the outage and the probe
      * after it.
      */
-    private static final long FAILURE = 5_000 + HEARTBEAT_INTERVAL + 2 * PROBE_INTERVAL;
+    private static final long FAILURE_TIMEOUT_MILLIS =
+            5_000 + HEARTBEAT_INTERVAL_MILLIS + 2 * PROBE_INTERVAL_MILLIS;
 
     /**
      * The failure timeout while the host of the process refuses connections, as it does during an
      * agent restart.
      */
-    private static final long FAILURE_REFUSED = 10_000;
+    private static final long RESTART_TIMEOUT_MILLIS = 10_000;
 
     /**
      * The failure timeout for a process that another member has already probed and reported. It is
      * long enough for a heartbeat or a refutation to arrive.
      */
-    static final long PROBE_REPORTED = HEARTBEAT_INTERVAL + 100;
+    static final long REPORTED_FAILURE_TIMEOUT_MILLIS = HEARTBEAT_INTERVAL_MILLIS + 100;
 
     /**
      * The delay between losing a connection and the first probe, because a process can still
      * respond while it is exiting.
      */
-    private static final long ENDING = 60;
+    private static final long DISCONNECT_PROBE_DELAY_MILLIS = 60;
 
     /** How long a neighbor's heartbeats must be missing before its responses to pings count. */
     private static final long MISSING_HEARTBEAT_TIMEOUT_MILLIS = 10_000;
@@ -89,7 +90,7 @@ class FailureDetector {
 
     private final LocalNode node;
     private final LocalClock clock;
-    private final InetSocketAddress at;
+    private final InetSocketAddress localAddress;
     private final Map<UUID, ProbeTarget> peers = new LinkedHashMap<>();
     private long nextHeartbeat = Long.MIN_VALUE;
     private long wakeAt;
@@ -100,7 +101,7 @@ class FailureDetector {
     FailureDetector(LocalNode node) {
         this.node = node;
         this.clock = node.clock;
-        this.at = Objects.requireNonNull(node.record().at());
+        this.localAddress = Objects.requireNonNull(node.record().socketAddress());
     }
 
     /** Returns the latest time at which {@link #tick} must be called next. */
@@ -116,39 +117,40 @@ class FailureDetector {
      *
      * @return the processes that have just become neighbors
      */
-    List<ProbeTarget> watch(Neighbors neighbours) {
-        peers.values().forEach(peer -> peer.isNeighbour = neighbours.all().containsKey(peer.id));
+    List<ProbeTarget> updateNeighbors(Neighbors neighbors) {
+        peers.values().forEach(peer -> peer.isNeighbor = neighbors.all().containsKey(peer.id));
         peers.values()
                 .removeIf(peer ->
-                        !peer.isNeighbour
-                                && (!peer.isSuspect() || node.table.ofProcess(peer.id).isEmpty()));
+                        !peer.isNeighbor
+                                && (!peer.isSuspect()
+                                        || node.table.findByProcess(peer.id).isEmpty()));
         List<ProbeTarget> added = new ArrayList<>();
-        for (MemberRecord record : neighbours.all().values()) {
-            ProbeTarget peer = peer(record);
-            if (peer != null && !peer.isNeighbour) {
-                peer.isNeighbour = true;
+        for (MemberRecord record : neighbors.all().values()) {
+            ProbeTarget peer = getOrAddPeer(record);
+            if (peer != null && !peer.isNeighbor) {
+                peer.isNeighbor = true;
                 added.add(peer);
             }
         }
-        peers.values().forEach(peer -> peer.isNext = neighbours.next().contains(peer.id));
+        peers.values().forEach(peer -> peer.isSuccessor = neighbors.successors().contains(peer.id));
         return added;
     }
 
-    private @Nullable ProbeTarget peer(MemberRecord record) {
-        InetSocketAddress place = record.at();
-        return place == null
+    private @Nullable ProbeTarget getOrAddPeer(MemberRecord record) {
+        InetSocketAddress address = record.socketAddress();
+        return address == null
                 ? null
                 : peers.computeIfAbsent(
-                        record.process(), process -> new ProbeTarget(record, place, clock.now()));
+                        record.process(), process -> new ProbeTarget(record, address, clock.now()));
     }
 
-    List<ProbeTarget> neighbours() {
-        return peers.values().stream().filter(peer -> peer.isNeighbour).toList();
+    List<ProbeTarget> neighbors() {
+        return peers.values().stream().filter(peer -> peer.isNeighbor).toList();
     }
 
-    boolean watches(UUID process) {
+    boolean isNeighbor(UUID process) {
         ProbeTarget peer = peers.get(process);
-        return peer != null && peer.isNeighbour;
+        return peer != null && peer.isNeighbor;
     }
 
     /**
@@ -159,16 +161,19 @@ class FailureDetector {
      * @return whether the process was not already a suspect
      */
     boolean suspect(MemberRecord record) {
-        ProbeTarget peer = peer(record);
+        ProbeTarget peer = getOrAddPeer(record);
         if (peer == null) {
             return false;
         }
         boolean isNew = !peer.isSuspect();
         if (!peer.wasHeard) {
-            peer.endsWhenRefused = true;
-            peer.aliveAt = Math.min(peer.aliveAt, clock.now() - FAILURE + PROBE_REPORTED);
+            peer.failsWhenRefused = true;
+            peer.aliveAt =
+                    Math.min(
+                            peer.aliveAt,
+                            clock.now() - FAILURE_TIMEOUT_MILLIS + REPORTED_FAILURE_TIMEOUT_MILLIS);
         }
-        suspectIn(peer, 0);
+        scheduleProbe(peer, 0);
         return isNew;
     }
 
@@ -176,11 +181,11 @@ class FailureDetector {
      * Starts probing a process whose name or node ID is claimed by another process. The claim alone
      * does not prove that it has exited.
      */
-    void dispute(MemberRecord record) {
-        ProbeTarget peer = peer(record);
+    void probeNameHolder(MemberRecord record) {
+        ProbeTarget peer = getOrAddPeer(record);
         if (peer != null) {
-            peer.endsWhenRefused = true;
-            suspectIn(peer, 0);
+            peer.failsWhenRefused = true;
+            scheduleProbe(peer, 0);
         }
     }
 
@@ -189,10 +194,10 @@ class FailureDetector {
      * state depends only on this node's own observations.
      */
     void endSuspicion(UUID process) {
-        peers.values().removeIf(peer -> !peer.isNeighbour && peer.id.equals(process));
+        peers.values().removeIf(peer -> !peer.isNeighbor && peer.id.equals(process));
     }
 
-    private void suspectIn(ProbeTarget peer, long delay) {
+    private void scheduleProbe(ProbeTarget peer, long delay) {
         peer.suspectAt = Math.min(peer.suspectAt, clock.now() + delay);
         wakeAt = Math.min(wakeAt, clock.now() + delay);
     }
@@ -209,7 +214,7 @@ class FailureDetector {
         wakeAt = nextHeartbeat;
         List<ProbeTarget> failed = new ArrayList<>();
         for (ProbeTarget peer : peers.values()) {
-            long next = Math.min(peer.aliveAt + SILENCE, peer.suspectAt);
+            long next = Math.min(peer.aliveAt + SUSPECT_TIMEOUT_MILLIS, peer.suspectAt);
             if (clock.now() >= next) {
                 probe(peer);
                 next = peer.nextProbe;
@@ -228,24 +233,31 @@ class FailureDetector {
         if (clock.now() < nextHeartbeat) {
             return;
         }
-        nextHeartbeat = clock.now() + HEARTBEAT_INTERVAL;
+        nextHeartbeat = clock.now() + HEARTBEAT_INTERVAL_MILLIS;
         reportMissingHeartbeats();
-        neighbours()
-                .forEach(peer -> send(Kind.HEARTBEAT, node.id(), peer.id, peer.id, at, peer.at));
+        neighbors()
+                .forEach(peer ->
+                        send(
+                                Kind.HEARTBEAT,
+                                node.id(),
+                                peer.id,
+                                peer.id,
+                                localAddress,
+                                peer.address));
     }
 
     /** Reports one neighbor whose heartbeats are missing, preferably a server, or that none is. */
     private void reportMissingHeartbeats() {
         MemberRecord neighbor =
-                neighbours().stream()
+                neighbors().stream()
                         .filter(peer -> peer.heartbeatsMissing)
-                        .flatMap(peer -> node.table.ofProcess(peer.id).stream())
+                        .flatMap(peer -> node.table.findByProcess(peer.id).stream())
                         .max(Comparator.comparing(MemberRecord::server))
                         .orElse(null);
         UUID process = neighbor == null ? null : neighbor.process();
         if (!Objects.equals(process, reportedNeighbor)) {
             reportedNeighbor = process;
-            node.act(new ProtocolAction.HeartbeatsMissing(neighbor));
+            node.emit(new ProtocolAction.HeartbeatsMissing(neighbor));
         }
     }
 
@@ -255,31 +267,37 @@ class FailureDetector {
             log.debug(
                     "probing suspect member: node={} address={} silent_millis={}",
                     peer.name,
-                    peer.at,
+                    peer.address,
                     now - peer.aliveAt);
             peer.isProbed = true;
             peer.nextProbe = now;
             // Round 0 is a TCP ping only. A process that is merely silent skips it and starts with
             // UDP.
-            peer.probes = peer.suspectAt == ProbeTarget.NEVER ? 1 : 0;
+            peer.probeRound = peer.suspectAt == ProbeTarget.NEVER ? 1 : 0;
         }
         if (now < peer.nextProbe) {
             return;
         }
-        peer.nextProbe = now + PROBE_INTERVAL;
-        int round = peer.probes++;
+        peer.nextProbe = now + PROBE_INTERVAL_MILLIS;
+        int round = peer.probeRound++;
         if (round > 0) {
-            send(Kind.PING, node.id(), peer.id, peer.id, at, peer.at);
+            send(Kind.PING, node.id(), peer.id, peer.id, localAddress, peer.address);
         }
         if (round > 2) {
-            for (MemberRecord helper : helpers(peer)) {
-                send(Kind.PING_REQ, node.id(), helper.process(), peer.id, peer.at, helper.at());
+            for (MemberRecord prober : selectIndirectProbers(peer)) {
+                send(
+                        Kind.PING_REQ,
+                        node.id(),
+                        prober.process(),
+                        peer.id,
+                        peer.address,
+                        prober.socketAddress());
             }
         }
         if (round == 0 || round % 3 == 2) {
-            node.act(
+            node.emit(
                     new ProtocolAction.Ping(
-                            peer.at, true)); // TCP is tried too, because UDP may be blocked.
+                            peer.address, true)); // TCP is tried too, because UDP may be blocked.
         }
     }
 
@@ -287,11 +305,11 @@ class FailureDetector {
      * Selects other neighbors of the target to probe it indirectly. At most two are used if the
      * target is not this node's neighbor, because several nodes are probing it already.
      */
-    private List<MemberRecord> helpers(ProbeTarget peer) {
-        return node.some(
-                peer.isNeighbour ? Neighbors.ALL : 2,
+    private List<MemberRecord> selectIndirectProbers(ProbeTarget peer) {
+        return node.sample(
+                peer.isNeighbor ? Neighbors.MAX_FULL_MESH_SIZE : 2,
                 Neighbors.of(peer.id, node.table.all()).all().values(),
-                helper -> !helper.process().equals(node.id()));
+                prober -> !prober.process().equals(node.id()));
     }
 
     /**
@@ -300,9 +318,9 @@ class FailureDetector {
      */
     private boolean hasFailed(ProbeTarget peer) {
         long now = clock.now();
-        return peer.hasEnded
-                || now - Math.max(peer.aliveAt, peer.refusedAt) >= FAILURE
-                || now - peer.aliveAt >= FAILURE_REFUSED;
+        return peer.hasExited
+                || now - Math.max(peer.aliveAt, peer.refusedAt) >= FAILURE_TIMEOUT_MILLIS
+                || now - peer.aliveAt >= RESTART_TIMEOUT_MILLIS;
     }
 
     /**
@@ -310,7 +328,7 @@ class FailureDetector {
      * host is up and the agent is not.
      */
     boolean isRefused(ProbeTarget peer) {
-        return clock.now() - peer.refusedAt < SILENCE;
+        return clock.now() - peer.refusedAt < SUSPECT_TIMEOUT_MILLIS;
     }
 
     // Incoming events
@@ -332,18 +350,18 @@ class FailureDetector {
             return false; // The message may have been sent before the connection was lost.
         }
         if (peer.isProbed) {
-            log.debug("suspect member responded: node={} address={}", peer.name, peer.at);
+            log.debug("suspect member responded: node={} address={}", peer.name, peer.address);
         }
         peer.suspectAt = ProbeTarget.NEVER;
         peer.isProbed = false;
-        peer.endsWhenRefused = false;
-        peer.hasEnded = false;
-        if (!peer.isNeighbour) {
+        peer.failsWhenRefused = false;
+        peer.hasExited = false;
+        if (!peer.isNeighbor) {
             peers.remove(process);
         }
         boolean wasDisconnected = peer.isDisconnected;
         peer.isDisconnected = false;
-        return wasDisconnected && peer.isNeighbour;
+        return wasDisconnected && peer.isNeighbor;
     }
 
     /**
@@ -353,7 +371,7 @@ class FailureDetector {
     void onAck(UUID process) {
         ProbeTarget peer = peers.get(process);
         if (peer != null
-                && peer.isNeighbour
+                && peer.isNeighbor
                 && clock.now() - peer.heartbeatAt > MISSING_HEARTBEAT_TIMEOUT_MILLIS) {
             peer.firstAckWithoutHeartbeatAt =
                     Math.min(peer.firstAckWithoutHeartbeatAt, clock.now());
@@ -363,11 +381,11 @@ class FailureDetector {
         }
     }
 
-    void onConnectionLost(InetSocketAddress lost) {
+    void onConnectionLost(InetSocketAddress address) {
         for (ProbeTarget peer : peers.values()) {
-            if (peer.at.equals(lost)) {
+            if (peer.address.equals(address)) {
                 peer.isDisconnected = true;
-                suspectIn(peer, ENDING);
+                scheduleProbe(peer, DISCONNECT_PROBE_DELAY_MILLIS);
             }
         }
     }
@@ -377,19 +395,19 @@ class FailureDetector {
      * agent may be restarting, so it fails immediately only if it is leaving or {@link
      * ProbeTarget#failsWhenRefused} is set.
      */
-    void onRefused(InetSocketAddress by) {
+    void onRefused(InetSocketAddress address) {
         for (ProbeTarget peer : peers.values()) {
-            if (peer.isProbed && peer.at.equals(by)) {
+            if (peer.isProbed && peer.address.equals(address)) {
                 peer.refusedAt = clock.now();
-                peer.hasEnded |= peer.endsWhenRefused || leaves(peer);
+                peer.hasExited |= peer.failsWhenRefused || isLeaving(peer);
                 wakeAt = clock.now();
             }
         }
     }
 
-    private boolean leaves(ProbeTarget peer) {
+    private boolean isLeaving(ProbeTarget peer) {
         return node.table
-                .ofProcess(peer.id)
+                .findByProcess(peer.id)
                 .filter(member -> member.state() == State.LEAVING)
                 .isPresent();
     }
@@ -398,7 +416,7 @@ class FailureDetector {
     void onDatagram(Datagram datagram, InetSocketAddress from) {
         UUID source = datagram.source();
         UUID target = datagram.target();
-        InetSocketAddress asker = datagram.address();
+        InetSocketAddress address = datagram.address();
         switch (datagram.kind()) {
             case HEARTBEAT -> {
                 ProbeTarget peer = peers.get(source);
@@ -409,23 +427,26 @@ class FailureDetector {
                 }
             }
             case PING -> {
-                send(Kind.ACK, node.id(), source, target, asker, from);
-                if (!from.equals(asker)) {
-                    ack(node.id(), target, asker);
+                send(Kind.ACK, node.id(), source, target, address, from);
+                if (!from.equals(address)) {
+                    relayAck(node.id(), target, address);
                 }
             }
             case PING_REQ -> {
-                if (member(asker).isPresent()) {
+                if (findMemberAt(address).isPresent()) {
                     // A host with several addresses may send from one that it does not advertise.
                     InetSocketAddress requester =
-                            node.table.ofProcess(source).map(MemberRecord::at).orElse(from);
-                    send(Kind.PING, node.id(), target, target, requester, asker);
+                            node.table
+                                    .findByProcess(source)
+                                    .map(MemberRecord::socketAddress)
+                                    .orElse(from);
+                    send(Kind.PING, node.id(), target, target, requester, address);
                 }
             }
             case ACK -> {
                 onAck(source);
-                if (!asker.equals(at)) {
-                    ack(source, target, asker);
+                if (!address.equals(localAddress)) {
+                    relayAck(source, target, address);
                 }
             }
             case SUSPECT -> {} // MembershipProtocol handles this kind.
@@ -433,16 +454,19 @@ class FailureDetector {
     }
 
     /** Sends an ACK to the member that requested an indirect probe. */
-    private void ack(UUID source, UUID target, InetSocketAddress asker) {
-        member(asker).ifPresent(to -> send(Kind.ACK, source, to.process(), target, asker, asker));
+    private void relayAck(UUID source, UUID target, InetSocketAddress address) {
+        findMemberAt(address)
+                .ifPresent(to -> send(Kind.ACK, source, to.process(), target, address, address));
     }
 
     /**
      * Returns the member at an address. Datagrams are relayed only to the addresses of known
      * members.
      */
-    private Optional<MemberRecord> member(InetSocketAddress address) {
-        return node.table.all().stream().filter(member -> address.equals(member.at())).findFirst();
+    private Optional<MemberRecord> findMemberAt(InetSocketAddress address) {
+        return node.table.all().stream()
+                .filter(member -> address.equals(member.socketAddress()))
+                .findFirst();
     }
 
     private void send(
@@ -450,11 +474,11 @@ class FailureDetector {
             UUID source,
             UUID receiver,
             UUID target,
-            InetSocketAddress about,
+            InetSocketAddress address,
             @Nullable InetSocketAddress to) {
         if (to != null) {
-            var datagram = new Datagram(kind, source, receiver, target, about);
-            node.act(new ProtocolAction.Send(datagram, to));
+            var datagram = new Datagram(kind, source, receiver, target, address);
+            node.emit(new ProtocolAction.Send(datagram, to));
         }
     }
 }

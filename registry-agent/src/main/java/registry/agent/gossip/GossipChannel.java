@@ -21,12 +21,12 @@ final class GossipChannel extends JChannel {
      * @param process the ID of this process, which is used as its JGroups address
      * @param upperProtocol the layer above the transport; a {@link GossipEventLoop} except in tests
      */
-    GossipChannel(GossipConfig config, UUID process, GossipSockets sockets, Protocol above)
+    GossipChannel(GossipConfig config, UUID process, GossipSockets sockets, Protocol upperProtocol)
             throws Exception {
         super(false);
         var transport = new GossipTcp(config, sockets);
-        prot_stack = new ProtocolStack().setChannel(this).addProtocols(transport, above);
-        prot_stack.setDownProtocol(above);
+        prot_stack = new ProtocolStack().setChannel(this).addProtocols(transport, upperProtocol);
+        prot_stack.setDownProtocol(upperProtocol);
         transport.init();
         setName(config.nodeName());
         addAddressGenerator(() ->

@@ -30,7 +30,7 @@ public record GossipConfig(
         int rpcPort,
         SortedMap<String, String> tags,
         AgentConfig.Gossip options,
-        @Nullable Path memory,
+        @Nullable Path memberFile,
         Keyring keyring) {
     /**
      * Derives the gossip configuration from the agent configuration.
@@ -42,7 +42,7 @@ public record GossipConfig(
             AgentConfig config,
             String nodeId,
             SortedMap<String, String> tags,
-            @Nullable Path memory,
+            @Nullable Path memberFile,
             Keyring keyring) {
         return new GossipConfig(
                 nodeId,
@@ -54,7 +54,7 @@ public record GossipConfig(
                 config.node().server() ? config.ports().server() : 0,
                 tags,
                 config.gossip(),
-                memory,
+                memberFile,
                 keyring);
     }
 

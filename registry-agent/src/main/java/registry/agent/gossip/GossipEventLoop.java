@@ -29,10 +29,10 @@ import registry.common.os.ListenException;
  */
 final class GossipEventLoop extends Protocol {
     /** The maximum total size of the received messages that are queued for the event loop. */
-    private static final int MAX_QUEUED_BYTES = 2 * GossipTcp.MAX_BYTES;
+    private static final int MAX_QUEUED_BYTES = 2 * GossipTcp.MAX_MESSAGE_BYTES;
 
     /** The approximate memory that a queued event needs in addition to its content. */
-    private static final int INPUT_OVERHEAD_BYTES = 256;
+    private static final int EVENT_OVERHEAD_BYTES = 256;
 
     private final Semaphore queueSpace = new Semaphore(MAX_QUEUED_BYTES, true);
     private final GossipConfig config;
@@ -70,7 +70,7 @@ final class GossipEventLoop extends Protocol {
     }
 
     /** Converts a JGroups address to the process ID that it represents. */
-    private static UUID process(Address address) {
+    private static UUID toProcessId(Address address) {
         var id = (org.jgroups.util.UUID) address;
         return new UUID(id.getMostSignificantBits(), id.getLeastSignificantBits());
     }
@@ -98,9 +98,9 @@ final class GossipEventLoop extends Protocol {
         if (running != null) {
             running.interrupt();
         }
-        GossipUdp open = datagrams;
-        if (open != null) {
-            open.close();
+        GossipUdp udp = datagrams;
+        if (udp != null) {
+            udp.close();
         }
     }
 
@@ -111,12 +111,12 @@ final class GossipEventLoop extends Protocol {
             }
             // Process the messages that have already arrived before the tick, so that their
             // senders are not considered silent.
-            long began = now();
+            long batchStart = now();
             Task task = tasks.poll();
             while (task != null) {
                 step(Math.max(membership.time(), task.arrived()), task.input());
                 queueSpace.release(task.bytes());
-                task = task.arrived() < began ? tasks.poll() : null;
+                task = task.arrived() < batchStart ? tasks.poll() : null;
             }
             if (now() >= membership.wakeAt()) {
                 step(now(), new ProtocolEvent.Tick(System.currentTimeMillis()));
@@ -126,11 +126,11 @@ final class GossipEventLoop extends Protocol {
 
     private void step(long now, ProtocolEvent input) {
         try {
-            for (ProtocolAction output : membership.step(now, input)) {
+            for (ProtocolAction action : membership.step(now, input)) {
                 try {
-                    act(output);
+                    execute(action);
                 } catch (RuntimeException e) {
-                    log.warn("failed to execute gossip action: action=" + output, e);
+                    log.warn("failed to execute gossip action: action=" + action, e);
                 }
             }
         } catch (RuntimeException e) {
@@ -151,8 +151,8 @@ final class GossipEventLoop extends Protocol {
 
     /** Queues a datagram, or drops it if the queue is full. */
     private void acceptDatagram(ProtocolEvent input) {
-        if (queueSpace.tryAcquire(INPUT_OVERHEAD_BYTES)) {
-            enqueue(input, INPUT_OVERHEAD_BYTES);
+        if (queueSpace.tryAcquire(EVENT_OVERHEAD_BYTES)) {
+            enqueue(input, EVENT_OVERHEAD_BYTES);
         }
     }
 
@@ -170,7 +170,7 @@ final class GossipEventLoop extends Protocol {
      */
     @Override
     public @Nullable Object up(Message message) {
-        int bytes = message.getLength() + INPUT_OVERHEAD_BYTES;
+        int bytes = message.getLength() + EVENT_OVERHEAD_BYTES;
         try {
             while (!queueSpace.tryAcquire(bytes, 1, SECONDS)) {
                 if (thread == null) {
@@ -181,7 +181,7 @@ final class GossipEventLoop extends Protocol {
             Thread.currentThread().interrupt();
             return null;
         }
-        UUID from = process(message.getSrc());
+        UUID from = toProcessId(message.getSrc());
         try {
             enqueue(decode(from, message), bytes);
         } catch (RuntimeException e) {
@@ -218,16 +218,19 @@ final class GossipEventLoop extends Protocol {
 
     // Outgoing actions
 
-    private void act(ProtocolAction output) {
-        switch (output) {
-            case ProtocolAction.ForAgent wanted -> agent.accept(wanted);
-            case ProtocolAction.SendMessage tell -> tell(tell.to(), tell.message());
+    private void execute(ProtocolAction action) {
+        switch (action) {
+            case ProtocolAction.ForAgent forAgent -> agent.accept(forAgent);
+            case ProtocolAction.SendMessage sendMessage ->
+                    sendMessage(sendMessage.to(), sendMessage.message());
             case ProtocolAction.Ping ping ->
                     send(ping.to(), new byte[] {(byte) (ping.wantsAck() ? 1 : 0)});
-            case ProtocolAction.Disconnect dead ->
+            case ProtocolAction.Disconnect disconnect ->
                     this.<GossipTcp>getDownProtocol()
                             .disconnect(
-                                    new IpAddress(dead.from().getAddress(), dead.from().getPort()));
+                                    new IpAddress(
+                                            disconnect.from().getAddress(),
+                                            disconnect.from().getPort()));
             case ProtocolAction.Send send -> datagrams().send(send.datagram(), send.to());
         }
     }
@@ -238,9 +241,9 @@ final class GossipEventLoop extends Protocol {
     }
 
     /** Sends a message over TCP without blocking. May be called from any thread. */
-    void tell(List<InetSocketAddress> to, GossipMessage message) {
+    void sendMessage(List<InetSocketAddress> to, GossipMessage message) {
         byte[] body = Json.write(message);
-        to.forEach(each -> send(each, body));
+        to.forEach(address -> send(address, body));
     }
 
     private void send(InetSocketAddress to, byte[] content) {

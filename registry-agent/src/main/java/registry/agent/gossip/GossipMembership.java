@@ -58,22 +58,22 @@ import registry.common.os.ListenException;
  */
 public final class GossipMembership implements Membership {
     private static final Logger log = LoggerFactory.getLogger(GossipMembership.class);
-    private static final Duration LEFT_KEPT = Duration.ofHours(24);
-    private static final long LEAVE_MILLIS = 5_000;
+    private static final Duration LEFT_MEMBER_TTL = Duration.ofHours(24);
+    private static final long LEAVE_TIMEOUT_MILLIS = 5_000;
 
     /**
      * The initial backoff between join attempts, which doubles up to {@code retry_interval}. It is
      * short because agents that start together do not all begin listening at the same moment.
      */
-    private static final long FIRST_RETRY_MILLIS = 1_000;
+    private static final long INITIAL_JOIN_BACKOFF_MILLIS = 1_000;
 
     /**
      * The maximum backoff between join attempts while this agent knows no other live member, or is
      * a client that knows no live server.
      */
-    private static final long ALONE_RETRY_MILLIS = 8_000;
+    private static final long MAX_ISOLATED_BACKOFF_MILLIS = 8_000;
 
-    private static final long JOIN_NANOS = 5_000_000_000L;
+    private static final long JOIN_TIMEOUT_NANOS = 5_000_000_000L;
 
     /** How long startup waits for a server to acknowledge this node's first announcement. */
     private static final long ANNOUNCE_TIMEOUT_MILLIS = 1_000;
@@ -82,14 +82,14 @@ public final class GossipMembership implements Membership {
     private final AgentConfig.Gossip options;
     private final UUID id = UUID.randomUUID();
     private final MemberTable table;
-    private final MemberRecord first;
+    private final MemberRecord initialRecord;
     private final LocalNode node;
     private final UserEvents events = new UserEvents();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final CompletableFuture<String> fatal = new CompletableFuture<>();
 
     @GuardedBy("itself")
-    private final Deque<AutoCloseable> closing = new ArrayDeque<>();
+    private final Deque<AutoCloseable> resources = new ArrayDeque<>();
 
     private final RetryJoin seeds;
     private final GossipSockets sockets;
@@ -113,7 +113,7 @@ public final class GossipMembership implements Membership {
      * Whether the listeners have been notified of the latest change. Used to coalesce bursts of
      * changes.
      */
-    private final AtomicBoolean changeTold = new AtomicBoolean(true);
+    private final AtomicBoolean listenersNotified = new AtomicBoolean(true);
 
     /**
      * The executor that saves the member addresses. If the disk stalls, only the newest task stays
@@ -133,7 +133,7 @@ public final class GossipMembership implements Membership {
      * The executor that notifies listeners and schedules join retries. Its tasks must not block on
      * disk I/O.
      */
-    private final ScheduledExecutorService chores =
+    private final ScheduledExecutorService scheduler =
             Executors.newSingleThreadScheduledExecutor(
                     Thread.ofPlatform().daemon().name("gossip-chores").factory());
 
@@ -144,7 +144,7 @@ public final class GossipMembership implements Membership {
     public GossipMembership(GossipConfig config) {
         this.config = config;
         this.options = config.options();
-        table = new MemberTable(options.reconnectTimeout().toMillis(), LEFT_KEPT.toMillis());
+        table = new MemberTable(options.reconnectTimeout().toMillis(), LEFT_MEMBER_TTL.toMillis());
         var names = new ArrayList<>(options.startJoin());
         names.addAll(options.retryJoin());
         seeds =
@@ -152,9 +152,9 @@ public final class GossipMembership implements Membership {
                         InetAddress::getAllByName,
                         names,
                         config.port(),
-                        config.memory(),
+                        config.memberFile(),
                         config::isSelf);
-        first =
+        initialRecord =
                 new MemberRecord(
                         config.nodeId(),
                         config.nodeName(),
@@ -171,25 +171,28 @@ public final class GossipMembership implements Membership {
                         System.currentTimeMillis());
         sockets = new GossipSockets(config.keyring());
         dialer = new JoinDialer(seeds, sockets);
-        connectivity = new ConnectivityCheck(first, table, config.keyring());
+        connectivity = new ConnectivityCheck(initialRecord, table, config.keyring());
         keyrings = new KeyringManager(config.keyring(), config.nodeName());
-        node = new LocalNode(first, new LocalClock(GossipEventLoop.now()), table, new Random());
+        node =
+                new LocalNode(
+                        initialRecord, new LocalClock(GossipEventLoop.now()), table, new Random());
         protocol =
-                new GossipEventLoop(config, new MembershipProtocol(node, nameConflict), this::act);
+                new GossipEventLoop(
+                        config, new MembershipProtocol(node, nameConflict), this::handleAction);
         sockets.onIdentityProbe(request ->
                 request.indirect()
                         ? connectivity.probeMember(request.expected().nodeId())
                         : respondToProbe(request.expected()));
-        closing.push(chores::shutdownNow);
-        closing.push(memberFileWriter::shutdownNow);
-        closing.push(keyrings);
+        resources.push(scheduler::shutdownNow);
+        resources.push(memberFileWriter::shutdownNow);
+        resources.push(keyrings);
     }
 
     /**
      * Returns whether addresses of other members are known from the configuration or from the
      * previous run.
      */
-    public boolean seeks() {
+    public boolean hasSeeds() {
         return seeds.hasOthers();
     }
 
@@ -224,7 +227,7 @@ public final class GossipMembership implements Membership {
      *     startup fails before any cluster state is written.
      */
     public void openInBackground() throws IOException {
-        requirePort();
+        checkPortAvailable();
         Thread thread =
                 Thread.ofPlatform()
                         .daemon()
@@ -236,8 +239,8 @@ public final class GossipMembership implements Membership {
                                 log.debug("failed to start gossip in the background", e);
                             }
                         });
-        synchronized (closing) {
-            closing.push(thread::interrupt);
+        synchronized (resources) {
+            resources.push(thread::interrupt);
         }
     }
 
@@ -250,8 +253,8 @@ public final class GossipMembership implements Membership {
         try {
             opened.join();
         } catch (CompletionException e) {
-            if (e.getCause() instanceof IOException why) {
-                throw why;
+            if (e.getCause() instanceof IOException cause) {
+                throw cause;
             }
             throw e;
         }
@@ -274,7 +277,7 @@ public final class GossipMembership implements Membership {
      *
      * @throws ListenException if the port is in use or the bind address does not exist on this host
      */
-    private void requirePort() throws ListenException {
+    private void checkPortAvailable() throws ListenException {
         InetAddress address = config.bindAddress();
         try (var socket = new ServerSocket()) {
             socket.bind(new InetSocketAddress(address, config.port()));
@@ -286,24 +289,24 @@ public final class GossipMembership implements Membership {
 
     private void connect() throws IOException {
         // The incarnation must be durable before other members learn it.
-        CompletableFuture<Void> kept = CompletableFuture.runAsync(seeds::write);
+        CompletableFuture<Void> incarnationSaved = CompletableFuture.runAsync(seeds::write);
         try {
             var channel = new GossipChannel(config, id, sockets, protocol);
-            synchronized (closing) {
-                closing.push(channel);
+            synchronized (resources) {
+                resources.push(channel);
             }
-            kept.join();
+            incarnationSaved.join();
             channel.connect(GossipChannel.CLUSTER);
         } catch (ListenException e) {
             throw e;
         } catch (Exception e) {
             close(); // This releases the port in case the channel has bound it.
-            requirePort();
+            checkPortAvailable();
             throw new IOException("failed to start gossip: " + e, e);
         }
-        joinAgain(FIRST_RETRY_MILLIS);
+        retryJoin(INITIAL_JOIN_BACKOFF_MILLIS);
         if (options.retryMax() > 0 && !options.retryJoin().isEmpty()) {
-            later(
+            schedule(
                     () -> {
                         if (!nameConflict.hasMetOthers()) {
                             fatal.complete(
@@ -320,27 +323,27 @@ public final class GossipMembership implements Membership {
      * current members. The backoff is capped while this node is alone or is a client without a live
      * server, so that replaced servers are found quickly.
      */
-    private void joinAgain(long backoffMillis) {
+    private void retryJoin(long backoffMillis) {
         List<MemberRecord> others =
                 table.all().stream()
-                        .filter(member -> member.lives() && !member.process().equals(id))
+                        .filter(member -> member.isLive() && !member.process().equals(id))
                         .toList();
         long limit = Math.max(1, options.retryInterval().toMillis());
         boolean lacksServers =
                 others.isEmpty()
                         || !config.server() && others.stream().noneMatch(MemberRecord::server);
-        if (backoffMillis <= ALONE_RETRY_MILLIS
+        if (backoffMillis <= MAX_ISOLATED_BACKOFF_MILLIS
                 || lacksServers
                 || GossipEventLoop.now() - lastJoinAttempt >= backoffMillis) {
             contactSeeds();
         }
         if (!others.isEmpty()
-                && ownRecord().state() == State.ALIVE
+                && localRecord().state() == State.ALIVE
                 && (seeds.remember(others) || config.keyring().isProvisional())) {
             memberFileWriter.execute(this::persistJoin);
         }
-        long pause = Math.min(Math.min(backoffMillis, limit), ALONE_RETRY_MILLIS);
-        later(() -> joinAgain(Math.min(2 * backoffMillis, limit)), pause);
+        long delayMillis = Math.min(Math.min(backoffMillis, limit), MAX_ISOLATED_BACKOFF_MILLIS);
+        schedule(() -> retryJoin(Math.min(2 * backoffMillis, limit)), delayMillis);
     }
 
     /** Saves the current members, and records that they have accepted this node's key. Blocks. */
@@ -372,7 +375,7 @@ public final class GossipMembership implements Membership {
     private @Nullable MemberRecord nodeAt(String joinAddress) {
         return table.all().stream()
                 .filter(member ->
-                        member.lives()
+                        member.isLive()
                                 && joinAddress.equals(
                                         IpAddresses.withPort(member.address(), member.port())))
                 .findFirst()
@@ -403,7 +406,7 @@ public final class GossipMembership implements Membership {
         List<String> errors = new ArrayList<>();
         for (Seed seed : joined) {
             MemberRecord responder = nodeAt(seed.addressText());
-            if (responder != null && isOfOtherDatacenter(responder)) {
+            if (responder != null && isInOtherDatacenter(responder)) {
                 errors.add(
                         "Failed to join %s: Member '%s' part of wrong datacenter '%s'"
                                 .formatted(
@@ -418,14 +421,14 @@ public final class GossipMembership implements Membership {
         return joined.size() - errors.size();
     }
 
-    private boolean isOfOtherDatacenter(MemberRecord member) {
-        return !member.datacenter().equals(first.datacenter());
+    private boolean isInOtherDatacenter(MemberRecord member) {
+        return !member.datacenter().equals(initialRecord.datacenter());
     }
 
     private void awaitAcceptance() throws IOException {
         try {
             List<Seed> joined =
-                    options.startJoin().isEmpty() ? List.of() : dialer.all(options.startJoin());
+                    options.startJoin().isEmpty() ? List.of() : dialer.dialAll(options.startJoin());
             awaitNameCheck();
             if (!joined.isEmpty()) {
                 requireSameDatacenter(joined);
@@ -436,9 +439,10 @@ public final class GossipMembership implements Membership {
     }
 
     private void awaitNameCheck() throws IOException {
-        boolean others = seeks();
+        boolean expectsOthers = hasSeeds();
         long since = GossipEventLoop.now();
-        while (!fatal.isDone() && !nameConflict.passes(GossipEventLoop.now(), others, since)) {
+        while (!fatal.isDone()
+                && !nameConflict.canProceed(GossipEventLoop.now(), expectsOthers, since)) {
             LockSupport.parkNanos(10_000_000);
             if (Thread.currentThread().isInterrupted()) {
                 throw new IOException("interrupted");
@@ -451,17 +455,17 @@ public final class GossipMembership implements Membership {
 
     // Protocol actions
 
-    private void act(ProtocolAction.ForAgent output) {
-        switch (output) {
+    private void handleAction(ProtocolAction.ForAgent action) {
+        switch (action) {
             case ProtocolAction.Changed changed -> {
-                if (changeTold.compareAndSet(true, false)) {
-                    later(this::onChanged, 0);
+                if (listenersNotified.compareAndSet(true, false)) {
+                    schedule(this::onChanged, 0);
                 }
             }
-            case ProtocolAction.Deliver news -> receive(news.message());
+            case ProtocolAction.Deliver delivery -> receive(delivery.message());
             case ProtocolAction.JoinResponse(String address, MemberRecord responder) -> {
                 joinResponses.replace(address, Optional.of(responder));
-                later(this::onChanged, 0);
+                schedule(this::onChanged, 0);
             }
             case ProtocolAction.WrongDatacenter(MemberRecord member) -> {
                 if (warnings.allows(member.address())) {
@@ -470,26 +474,26 @@ public final class GossipMembership implements Membership {
                             member.name(),
                             member.address(),
                             member.datacenter(),
-                            first.datacenter());
+                            initialRecord.datacenter());
                 }
             }
             case ProtocolAction.HeartbeatsMissing(MemberRecord neighbor) ->
                     connectivity.setSilentNeighbor(neighbor);
             case ProtocolAction.Announced _ -> announced.complete(null);
             case ProtocolAction.Left left -> hasLeft.complete(null);
-            case ProtocolAction.GiveUp why -> fatal.complete(why.reason());
+            case ProtocolAction.GiveUp giveUp -> fatal.complete(giveUp.reason());
             case ProtocolAction.Log entry -> log.atLevel(entry.level()).log("{}", entry.line());
         }
     }
 
     private void onChanged() {
-        changeTold.set(true);
-        listeners.forEach(listener -> later(listener, 0));
+        listenersNotified.set(true);
+        listeners.forEach(listener -> schedule(listener, 0));
     }
 
-    private void later(Runnable chore, long millis) {
+    private void schedule(Runnable task, long delayMillis) {
         try {
-            chores.schedule(chore, millis, MILLISECONDS);
+            scheduler.schedule(task, delayMillis, MILLISECONDS);
         } catch (RejectedExecutionException closed) {
             log.trace("ignoring gossip task scheduled after shutdown");
         }
@@ -500,15 +504,19 @@ public final class GossipMembership implements Membership {
             events.add(message.event());
         }
         if (message.keyringAnswer() != null) {
-            keyrings.onAnswer(message.keyringAnswer());
+            keyrings.onResponse(message.keyringAnswer());
         }
-        MemberRecord asker = message.self();
-        if (message.keyringAsk() != null && asker != null && asker.at() != null) {
-            List<InetSocketAddress> to = List.of(asker.at());
-            keyrings.onAsk(message.keyringAsk())
-                    .thenAccept(answer ->
-                            protocol.tell(
-                                    to, GossipMessage.answer(answer).to(List.of(asker.id()))));
+        MemberRecord requester = message.self();
+        if (message.keyringAsk() != null
+                && requester != null
+                && requester.socketAddress() != null) {
+            List<InetSocketAddress> to = List.of(requester.socketAddress());
+            keyrings.onRequest(message.keyringAsk())
+                    .thenAccept(response ->
+                            protocol.sendMessage(
+                                    to,
+                                    GossipMessage.keyringResponse(response)
+                                            .to(List.of(requester.id()))));
         }
     }
 
@@ -521,7 +529,7 @@ public final class GossipMembership implements Membership {
 
     @Override
     public List<Peer> all() {
-        return table.shown().stream().map(MemberRecord::peer).toList();
+        return table.visible().stream().map(MemberRecord::peer).toList();
     }
 
     /**
@@ -555,22 +563,23 @@ public final class GossipMembership implements Membership {
         if (!expected.matches(identityInThisCluster(config.nodeId()))) {
             return ProbeResult.NOT_FOUND;
         }
-        return ownRecord().state() == State.ALIVE ? ProbeResult.RUNNING : ProbeResult.AGENT_DOWN;
+        return localRecord().state() == State.ALIVE ? ProbeResult.RUNNING : ProbeResult.AGENT_DOWN;
     }
 
     private IdentityProbe.Identity identityInThisCluster(String nodeId) {
-        MemberRecord own = ownRecord();
-        return new IdentityProbe.Identity(nodeId, own.datacenter(), own.peer().clusterId());
+        MemberRecord localRecord = localRecord();
+        return new IdentityProbe.Identity(
+                nodeId, localRecord.datacenter(), localRecord.peer().clusterId());
     }
 
     @Override
     public List<Member> members() {
-        return table.shown().stream().map(MemberRecord::member).toList();
+        return table.visible().stream().map(MemberRecord::member).toList();
     }
 
     @Override
     public Member self() {
-        return ownRecord().member();
+        return localRecord().member();
     }
 
     @Override
@@ -593,12 +602,12 @@ public final class GossipMembership implements Membership {
     @Override
     public int join(List<String> addresses) {
         opened.join();
-        List<Seed> reachable = dialer.all(addresses);
+        List<Seed> reachable = dialer.dialAll(addresses);
         reachable.forEach(seed -> joinResponses.put(seed.addressText(), Optional.empty()));
         protocol.accept(new ProtocolEvent.Seeds(reachable));
         // Like Consul, return only after the joined nodes are in the member list, but limit the
         // wait.
-        long deadline = System.nanoTime() + JOIN_NANOS;
+        long deadline = System.nanoTime() + JOIN_TIMEOUT_NANOS;
         while (System.nanoTime() < deadline && !reachable.stream().allMatch(this::isJoinFinished)) {
             LockSupport.parkNanos(20_000_000);
         }
@@ -608,15 +617,15 @@ public final class GossipMembership implements Membership {
     private boolean isJoinFinished(Seed seed) {
         MemberRecord responder = nodeAt(seed.addressText());
         return responder != null
-                && (isOfOtherDatacenter(responder)
-                        || table.ofProcess(responder.process()).isPresent());
+                && (isInOtherDatacenter(responder)
+                        || table.findByProcess(responder.process()).isPresent());
     }
 
     @Override
     public void leave() {
         opened.join();
         protocol.accept(new ProtocolEvent.Leave());
-        hasLeft.completeOnTimeout(null, LEAVE_MILLIS, MILLISECONDS).join();
+        hasLeft.completeOnTimeout(null, LEAVE_TIMEOUT_MILLIS, MILLISECONDS).join();
         if (!options.rejoinAfterLeave()) {
             seeds.remember(List.of());
             seeds.write();
@@ -647,12 +656,15 @@ public final class GossipMembership implements Membership {
                 op,
                 key,
                 others,
-                ask -> protocol.accept(new ProtocolEvent.Broadcast(GossipMessage.ask(ask))));
+                request ->
+                        protocol.accept(
+                                new ProtocolEvent.Broadcast(
+                                        GossipMessage.keyringRequest(request))));
     }
 
     @Override
     public void fire(UserEvent event) {
-        UserEvent timed = event.at(events.nextTime());
+        UserEvent timed = event.withLTime(events.nextTime());
         events.add(timed);
         opened.join();
         protocol.accept(new ProtocolEvent.Broadcast(GossipMessage.event(timed)));
@@ -668,8 +680,8 @@ public final class GossipMembership implements Membership {
     }
 
     /** Returns this node's current member record. */
-    MemberRecord ownRecord() {
-        return table.find(config.nodeName()).orElse(first);
+    MemberRecord localRecord() {
+        return table.find(config.nodeName()).orElse(initialRecord);
     }
 
     /** Returns the member table. Visible for testing. */
@@ -684,10 +696,10 @@ public final class GossipMembership implements Membership {
 
     @Override
     public void close() {
-        synchronized (closing) {
-            while (!closing.isEmpty()) {
+        synchronized (resources) {
+            while (!resources.isEmpty()) {
                 try {
-                    closing.pop().close();
+                    resources.pop().close();
                 } catch (Exception e) {
                     log.debug("failed to close gossip resource: error=\"{}\"", e.toString());
                 }

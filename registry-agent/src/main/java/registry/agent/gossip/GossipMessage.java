@@ -27,8 +27,8 @@ record GossipMessage(
         List<MemberRecord> members,
         boolean ask,
         @Nullable UserEvent event,
-        @Nullable KeyringAsk keyringAsk,
-        @Nullable KeyringAnswer keyringAnswer,
+        @Nullable KeyringRequest keyringAsk,
+        @Nullable KeyringResponse keyringAnswer,
         @Nullable Comparison comparison,
         @Nullable Envelope envelope) {
     /** The maximum size of a broadcast as JSON, without member records. */
@@ -51,8 +51,8 @@ record GossipMessage(
      * @param round the unique ID of this attempt, which the responses repeat
      * @param key the Base64-encoded key; empty for {@code LIST}
      */
-    record KeyringAsk(String round, KeyringOp op, String key) {
-        KeyringAsk {
+    record KeyringRequest(String round, KeyringOp op, String key) {
+        KeyringRequest {
             Objects.requireNonNull(op, "Op is missing");
         }
     }
@@ -63,7 +63,7 @@ record GossipMessage(
      * @param error the error message, or an empty string on success
      * @param keys the member's keys after the operation, starting with the primary key
      */
-    record KeyringAnswer(String round, String node, String error, List<String> keys) {}
+    record KeyringResponse(String round, String node, String error, List<String> keys) {}
 
     /**
      * One step in the comparison of two member tables. The initiator sends its digest (hop 0). If
@@ -93,21 +93,29 @@ record GossipMessage(
     }
 
     /** Returns a copy of this message with the given originator and no envelope. */
-    GossipMessage by(MemberRecord own, long up) {
+    GossipMessage withOriginator(MemberRecord originator, long originatorUpMillis) {
         return new GossipMessage(
-                own, up, members, ask, event, keyringAsk, keyringAnswer, comparison, null);
+                originator,
+                originatorUpMillis,
+                members,
+                ask,
+                event,
+                keyringAsk,
+                keyringAnswer,
+                comparison,
+                null);
     }
 
     static GossipMessage event(UserEvent event) {
         return new GossipMessage(null, 0, List.of(), false, event, null, null, null, null);
     }
 
-    static GossipMessage ask(KeyringAsk ask) {
-        return new GossipMessage(null, 0, List.of(), false, null, ask, null, null, null);
+    static GossipMessage keyringRequest(KeyringRequest request) {
+        return new GossipMessage(null, 0, List.of(), false, null, request, null, null, null);
     }
 
-    static GossipMessage answer(KeyringAnswer answer) {
-        return new GossipMessage(null, 0, List.of(), false, null, null, answer, null, null);
+    static GossipMessage keyringResponse(KeyringResponse response) {
+        return new GossipMessage(null, 0, List.of(), false, null, null, response, null, null);
     }
 
     static GossipMessage comparison(
@@ -118,10 +126,10 @@ record GossipMessage(
 
     /** Returns this message addressed to the nodes with these IDs. */
     GossipMessage to(List<String> nodeIds) {
-        return in(new Envelope(nodeIds, ""));
+        return withEnvelope(new Envelope(nodeIds, ""));
     }
 
-    GossipMessage in(Envelope addressed) {
+    GossipMessage withEnvelope(Envelope newEnvelope) {
         return new GossipMessage(
                 self,
                 upMillis,
@@ -131,7 +139,7 @@ record GossipMessage(
                 keyringAsk,
                 keyringAnswer,
                 comparison,
-                addressed);
+                newEnvelope);
     }
 
     boolean isFor(String nodeId) {
@@ -142,7 +150,7 @@ record GossipMessage(
      * Returns the ID that identifies copies of this broadcast. Returns null if the message is not a
      * broadcast, or is larger than any broadcast that the API creates.
      */
-    @Nullable String broadcast() {
+    @Nullable String broadcastId() {
         String id = event != null ? event.id() : keyringAsk != null ? keyringAsk.round() : null;
         return id == null || Json.write(withoutRecords()).length > MAX_BROADCAST_BYTES ? null : id;
     }
@@ -154,6 +162,6 @@ record GossipMessage(
 
     /** Returns this broadcast without anything else that its sender included. */
     GossipMessage forForwarding() {
-        return self == null ? withoutRecords() : withoutRecords().by(self, upMillis);
+        return self == null ? withoutRecords() : withoutRecords().withOriginator(self, upMillis);
     }
 }

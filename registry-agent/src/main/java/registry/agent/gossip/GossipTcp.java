@@ -40,29 +40,29 @@ final class GossipTcp extends TCP {
      */
     static final int REFUSED = Event.USER_DEFINED + 2;
 
-    static final int CONNECT_MILLIS = 2_000;
+    static final int CONNECT_TIMEOUT_MILLIS = 2_000;
 
     private static final int ID_BYTES = 16;
 
     /** The maximum message size, which leaves room for a full member table and the other fields. */
-    static final int MAX_BYTES = MemberTable.MAX_TABLE_BYTES + (256 << 10);
+    static final int MAX_MESSAGE_BYTES = MemberTable.MAX_TABLE_BYTES + (256 << 10);
 
     /**
      * The size up to which a message does not count against the memory quota for incoming messages.
      */
-    private static final int SMALL_BYTES = 16 << 10;
+    private static final int QUOTA_THRESHOLD_BYTES = 16 << 10;
 
     /** The resolution of the clock that JGroups uses to expire idle connections. */
-    private static final long CLOCK_MILLIS = 5_000;
+    private static final long CLOCK_INTERVAL_MILLIS = 5_000;
 
     /**
      * The time after which an unused connection is closed. Table comparisons between neighbors are
      * more frequent.
      */
-    private static final long UNUSED_MILLIS = 300_000;
+    private static final long IDLE_TIMEOUT_MILLIS = 300_000;
 
     /** The time allowed for reading a message body once its length has arrived. Tests reduce it. */
-    volatile long messageMillis = 10_000;
+    volatile long readTimeoutMillis = 10_000;
 
     GossipTcp(GossipConfig config, GossipSockets sockets) {
         setSocketFactory(sockets);
@@ -73,12 +73,12 @@ final class GossipTcp extends TCP {
         setBundlerType("no-bundler"); // Sending never blocks.
         setMessageProcessingPolicy("direct"); // Received messages are only decoded and queued.
         logDetails(false);
-        setSockConnTimeout(CONNECT_MILLIS);
+        setSockConnTimeout(CONNECT_TIMEOUT_MILLIS);
         setBufferedInputStreamSize(0); // The sockets buffer their input.
         getThreadPool().setMinThreads(0).setMaxThreads(200);
-        time_service_interval = CLOCK_MILLIS;
-        setConnExpireTime(UNUSED_MILLIS);
-        setReaperInterval(UNUSED_MILLIS / 2);
+        time_service_interval = CLOCK_INTERVAL_MILLIS;
+        setConnExpireTime(IDLE_TIMEOUT_MILLIS);
+        setReaperInterval(IDLE_TIMEOUT_MILLIS / 2);
     }
 
     @Override
@@ -128,8 +128,11 @@ final class GossipTcp extends TCP {
     }
 
     private void up(int type, Address peer) {
-        if (connected && peer instanceof IpAddress at) {
-            up_prot.up(new Event(type, new InetSocketAddress(at.getIpAddress(), at.getPort())));
+        if (connected && peer instanceof IpAddress address) {
+            up_prot.up(
+                    new Event(
+                            type,
+                            new InetSocketAddress(address.getIpAddress(), address.getPort())));
         }
     }
 
@@ -143,7 +146,7 @@ final class GossipTcp extends TCP {
             if (!srv.running()) {
                 disconnect(
                         to); // The transport has stopped. If left open, this connection would make
-                             // the peer reject a new one.
+                // the peer reject a new one.
             }
             return srv.running();
         } catch (ConnectException e) {
@@ -177,20 +180,22 @@ final class GossipTcp extends TCP {
 
     @Override
     public void receive(Address sender, DataInput in, int length) throws Exception {
-        if (length <= ID_BYTES || length > MAX_BYTES) {
+        if (length <= ID_BYTES || length > MAX_MESSAGE_BYTES) {
             throw new IOException("invalid gossip message length: " + length + " bytes");
         }
         // The sender's address is self-reported and cannot be trusted, so the quota treats each
         // connection as a separate client.
         var stream = (DataInputStream) in;
-        var end = new CompletableFuture<@Nullable Void>();
-        end.orTimeout(messageMillis, TimeUnit.MILLISECONDS)
-                .exceptionally(late -> {
+        var readDone = new CompletableFuture<@Nullable Void>();
+        readDone.orTimeout(readTimeoutMillis, TimeUnit.MILLISECONDS)
+                .exceptionally(timeout -> {
                     Util.close(stream);
                     return null;
                 });
         try (var _ =
-                length > SMALL_BYTES ? ClientQuota.GOSSIP_MESSAGES.take(stream, length) : null) {
+                length > QUOTA_THRESHOLD_BYTES
+                        ? ClientQuota.GOSSIP_MESSAGES.take(stream, length)
+                        : null) {
             byte[] message = stream.readNBytes(length);
             if (message.length < length) {
                 throw new EOFException();
@@ -200,7 +205,7 @@ final class GossipTcp extends TCP {
                     new BytesMessage(null, message, ID_BYTES, length - ID_BYTES)
                             .setSrc(new UUID(id.getLong(), id.getLong())));
         } finally {
-            end.complete(null);
+            readDone.complete(null);
         }
     }
 }

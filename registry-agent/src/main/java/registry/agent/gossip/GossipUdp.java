@@ -43,7 +43,7 @@ final class GossipUdp implements AutoCloseable {
     }
 
     void send(Datagram datagram, InetSocketAddress to) {
-        byte[] bytes = cipher.seal(datagram.bytes());
+        byte[] bytes = cipher.seal(datagram.encode());
         try {
             socket.send(new DatagramPacket(bytes, bytes.length, to));
         } catch (IOException e) {
@@ -59,7 +59,7 @@ final class GossipUdp implements AutoCloseable {
                 packet.setLength(buffer.length);
                 socket.receive(packet);
                 byte[] plain = cipher.open(buffer, packet.getLength());
-                Datagram datagram = plain == null ? null : Datagram.read(plain, plain.length);
+                Datagram datagram = plain == null ? null : Datagram.decode(plain, plain.length);
                 if (datagram != null) {
                     var from = (InetSocketAddress) packet.getSocketAddress();
                     protocol.accept(new ProtocolEvent.Packet(datagram, from));

@@ -22,21 +22,21 @@ record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
      *
      * @throws ApiException if no agent responded, with one line for each address
      */
-    List<Seed> all(List<String> addresses) {
-        List<Seed> answered = new ArrayList<>();
+    List<Seed> dialAll(List<String> addresses) {
+        List<Seed> reachable = new ArrayList<>();
         List<String> errors = new ArrayList<>();
         for (String address : addresses) {
             try {
-                answered.add(Seed.joinAddress(one(address)));
+                reachable.add(Seed.joinAddress(dial(address)));
                 seeds.add(address);
             } catch (IOException e) {
                 errors.add(e.getMessage());
             }
         }
-        if (answered.isEmpty()) {
+        if (reachable.isEmpty()) {
             throw failure(errors);
         }
-        return answered;
+        return reachable;
     }
 
     /** Returns the error for a join in which every address failed. */
@@ -46,7 +46,7 @@ record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
                 "%s occurred:\n\t* %s\n\n".formatted(count, String.join("\n\t* ", errors)));
     }
 
-    private InetSocketAddress one(String address) throws IOException {
+    private InetSocketAddress dial(String address) throws IOException {
         String host = HostPort.parse(address, 0).host();
         InetSocketAddress target;
         try {
@@ -56,16 +56,16 @@ record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
                     "Failed to resolve " + host + ": lookup " + host + ": no such host", e);
         }
         try {
-            sockets.probe(target, GossipTcp.CONNECT_MILLIS);
+            sockets.probe(target, GossipTcp.CONNECT_TIMEOUT_MILLIS);
             return target;
         } catch (HandshakeRejectedException e) {
             throw new IOException("Failed to join " + host + ": " + e.getMessage(), e);
         } catch (IOException e) {
-            String why =
+            String reason =
                     e instanceof ConnectException ? "connect: connection refused" : "i/o timeout";
             throw new IOException(
                     "Failed to join %s: dial tcp %s: %s"
-                            .formatted(host, IpAddresses.withPort(host, target.getPort()), why),
+                            .formatted(host, IpAddresses.withPort(host, target.getPort()), reason),
                     e);
         }
     }

@@ -17,8 +17,8 @@ import java.util.concurrent.Executors;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.agent.gossip.GossipMessage.KeyringAnswer;
-import registry.agent.gossip.GossipMessage.KeyringAsk;
+import registry.agent.gossip.GossipMessage.KeyringRequest;
+import registry.agent.gossip.GossipMessage.KeyringResponse;
 import registry.common.os.DurableFiles;
 import registry.rpc.encryption.Keyring;
 
@@ -29,25 +29,25 @@ import registry.rpc.encryption.Keyring;
  */
 final class KeyringManager implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(KeyringManager.class);
-    private static final long PATIENCE_MILLIS = 10_000;
+    private static final long OPERATION_TIMEOUT_MILLIS = 10_000;
 
     /**
      * The number of times that a request is sent at most. Removing a key closes the connections
      * that use it, which can lose a request or response in transit.
      */
-    private static final int ATTEMPTS = 4;
+    private static final int MAX_ATTEMPTS = 4;
 
-    private final Keyring ring;
+    private final Keyring keyring;
     private final String node;
-    private final Map<String, Round> open = new ConcurrentHashMap<>();
+    private final Map<String, Round> pendingRounds = new ConcurrentHashMap<>();
     private final ExecutorService writer =
             Executors.newSingleThreadExecutor(
                     Thread.ofPlatform().daemon().name("gossip-keyring").factory());
 
-    private record Round(Map<String, KeyringAnswer> answers, CountDownLatch missing) {}
+    private record Round(Map<String, KeyringResponse> responses, CountDownLatch missing) {}
 
-    KeyringManager(Keyring ring, String node) {
-        this.ring = ring;
+    KeyringManager(Keyring keyring, String node) {
+        this.keyring = keyring;
         this.node = node;
     }
 
@@ -58,26 +58,28 @@ final class KeyringManager implements AutoCloseable {
      * @param others the names of the members that are expected to respond, excluding this node
      * @param broadcaster the function that sends a request to those members
      */
-    KeyringReport run(KeyringOp op, String key, Set<String> others, Consumer<KeyringAsk> tellAll) {
+    KeyringReport run(
+            KeyringOp op, String key, Set<String> others, Consumer<KeyringRequest> broadcaster) {
         var round = new Round(new ConcurrentHashMap<>(), new CountDownLatch(others.size() + 1));
         try {
-            int attempts = ring.isStrict() ? ATTEMPTS : 1;
-            long patience = ring.isStrict() ? PATIENCE_MILLIS / ATTEMPTS : 0;
-            boolean all = false;
-            while (!all && attempts-- > 0) {
-                var ask = new KeyringAsk(UUID.randomUUID().toString(), op, key);
-                open.put(ask.round(), round);
-                if (ring.isStrict() && !others.isEmpty()) {
-                    tellAll.accept(ask);
+            int attempts = keyring.isStrict() ? MAX_ATTEMPTS : 1;
+            long attemptTimeoutMillis =
+                    keyring.isStrict() ? OPERATION_TIMEOUT_MILLIS / MAX_ATTEMPTS : 0;
+            boolean allResponded = false;
+            while (!allResponded && attempts-- > 0) {
+                var request = new KeyringRequest(UUID.randomUUID().toString(), op, key);
+                pendingRounds.put(request.round(), round);
+                if (keyring.isStrict() && !others.isEmpty()) {
+                    broadcaster.accept(request);
                 }
-                onAsk(ask).thenAccept(this::onAnswer);
-                all = round.missing().await(patience, MILLISECONDS);
+                onRequest(request).thenAccept(this::onResponse);
+                allResponded = round.missing().await(attemptTimeoutMillis, MILLISECONDS);
             }
-            LOG.debug("finished keyring operation: op={} all_responded={}", op, all);
+            LOG.debug("finished keyring operation: op={} all_responded={}", op, allResponded);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {
-            open.values().removeIf(round::equals);
+            pendingRounds.values().removeIf(round::equals);
         }
         return report(round, others);
     }
@@ -86,49 +88,50 @@ final class KeyringManager implements AutoCloseable {
         SortedMap<String, Integer> keys = new TreeMap<>();
         SortedMap<String, Integer> primary = new TreeMap<>();
         SortedMap<String, String> errors = new TreeMap<>();
-        for (KeyringAnswer answer : round.answers().values()) {
-            answer.keys().forEach(key -> keys.merge(key, 1, Integer::sum));
-            answer.keys().stream().limit(1).forEach(key -> primary.merge(key, 1, Integer::sum));
-            if (!answer.error().isEmpty()) {
-                errors.put(answer.node(), answer.error());
+        for (KeyringResponse response : round.responses().values()) {
+            response.keys().forEach(key -> keys.merge(key, 1, Integer::sum));
+            response.keys().stream().limit(1).forEach(key -> primary.merge(key, 1, Integer::sum));
+            if (!response.error().isEmpty()) {
+                errors.put(response.node(), response.error());
             }
         }
         for (String other : others) {
-            if (!round.answers().containsKey(other)) {
-                errors.put(other, ring.isStrict() ? "no response" : fault());
+            if (!round.responses().containsKey(other)) {
+                errors.put(other, keyring.isStrict() ? "no response" : unavailableReason());
             }
         }
-        if (!ring.isStrict()) {
-            errors.put(node, fault());
+        if (!keyring.isStrict()) {
+            errors.put(node, unavailableReason());
         }
         return new KeyringReport(others.size() + 1, keys, primary, errors);
     }
 
     /** Applies a request to the local keyring asynchronously and returns the response. */
-    CompletableFuture<KeyringAnswer> onAsk(KeyringAsk ask) {
-        return CompletableFuture.supplyAsync(() -> answer(ask), writer);
+    CompletableFuture<KeyringResponse> onRequest(KeyringRequest request) {
+        return CompletableFuture.supplyAsync(() -> execute(request), writer);
     }
 
-    private KeyringAnswer answer(KeyringAsk ask) {
-        String error = ring.isStrict() ? apply(ask) : fault();
-        if (ask.op() != KeyringOp.LIST) {
+    private KeyringResponse execute(KeyringRequest request) {
+        String error = keyring.isStrict() ? apply(request) : unavailableReason();
+        if (request.op() != KeyringOp.LIST) {
             if (error.isEmpty()) {
-                LOG.info("updated gossip keyring: op={}", ask.op());
+                LOG.info("updated gossip keyring: op={}", request.op());
             } else {
-                LOG.warn("failed to update gossip keyring: op={} error=\"{}\"", ask.op(), error);
+                LOG.warn(
+                        "failed to update gossip keyring: op={} error=\"{}\"", request.op(), error);
             }
         }
-        return new KeyringAnswer(
-                ask.round(), node, error, ring.isStrict() ? ring.keys() : List.of());
+        return new KeyringResponse(
+                request.round(), node, error, keyring.isStrict() ? keyring.keys() : List.of());
     }
 
-    private String apply(KeyringAsk ask) {
+    private String apply(KeyringRequest request) {
         try {
-            switch (ask.op()) {
+            switch (request.op()) {
                 case LIST -> {}
-                case INSTALL -> ring.install(ask.key());
-                case USE -> ring.use(ask.key());
-                case REMOVE -> ring.remove(ask.key());
+                case INSTALL -> keyring.install(request.key());
+                case USE -> keyring.use(request.key());
+                case REMOVE -> keyring.remove(request.key());
             }
             return "";
         } catch (IllegalArgumentException | IOException e) {
@@ -136,8 +139,8 @@ final class KeyringManager implements AutoCloseable {
         }
     }
 
-    private String fault() {
-        return ring.isOn()
+    private String unavailableReason() {
+        return keyring.isOn()
                 ? "Keys are not sent while encrypt_verify_incoming or encrypt_verify_outgoing is false"
                 : "Keyring is empty (encryption not enabled)";
     }
@@ -146,9 +149,9 @@ final class KeyringManager implements AutoCloseable {
      * Records a response from any member, including this node. Ignores responses to operations that
      * have finished.
      */
-    void onAnswer(KeyringAnswer answer) {
-        Round round = open.get(answer.round());
-        if (round != null && round.answers().put(answer.node(), answer) == null) {
+    void onResponse(KeyringResponse response) {
+        Round round = pendingRounds.get(response.round());
+        if (round != null && round.responses().put(response.node(), response) == null) {
             round.missing().countDown();
         }
     }

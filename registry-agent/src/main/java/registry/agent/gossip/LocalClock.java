@@ -6,11 +6,11 @@ package registry.agent.gossip;
  */
 class LocalClock {
     /** How late a step may run before the delay is treated as a stall. */
-    private static final long LATE = 20;
+    private static final long STALL_THRESHOLD_MILLIS = 20;
 
     private final long started;
     private long now;
-    private long heldUp;
+    private long stalledMillis;
     private long wallOffset;
 
     LocalClock(long now) {
@@ -26,14 +26,14 @@ class LocalClock {
      * @return the duration of the stall, or 0 if the step is on time
      */
     long advance(long time, long due) {
-        long late = time - heldUp - due;
-        now = time - heldUp;
-        if (late <= LATE) {
+        long delayMillis = time - stalledMillis - due;
+        now = time - stalledMillis;
+        if (delayMillis <= STALL_THRESHOLD_MILLIS) {
             return 0;
         }
-        heldUp += late;
+        stalledMillis += delayMillis;
         now = due;
-        return late;
+        return delayMillis;
     }
 
     long now() {
@@ -41,8 +41,8 @@ class LocalClock {
     }
 
     /** Converts a time on this clock to the monotonic time that {@link #advance} takes. */
-    long timeOf(long moment) {
-        return moment + heldUp;
+    long toMonotonic(long localTime) {
+        return localTime + stalledMillis;
     }
 
     long upMillis() {

@@ -29,7 +29,7 @@ final class LocalNode {
      */
     volatile @Nullable MemberRecord olderRival;
 
-    private final List<ProtocolAction> outputs = new ArrayList<>();
+    private final List<ProtocolAction> actions = new ArrayList<>();
     private MemberRecord record;
 
     LocalNode(MemberRecord record, LocalClock clock, MemberTable table, RandomGenerator random) {
@@ -50,25 +50,25 @@ final class LocalNode {
 
     // Pending actions
 
-    void act(ProtocolAction output) {
-        outputs.add(output);
+    void emit(ProtocolAction action) {
+        actions.add(action);
     }
 
     void log(Level level, String line, @Nullable Object... values) {
-        act(new ProtocolAction.Log(level, line.formatted(values)));
+        emit(new ProtocolAction.Log(level, line.formatted(values)));
     }
 
     /** Removes and returns the actions that were added since the last call. */
-    List<ProtocolAction> takeOutputs() {
-        List<ProtocolAction> all = List.copyOf(outputs);
-        outputs.clear();
+    List<ProtocolAction> takeActions() {
+        List<ProtocolAction> all = List.copyOf(actions);
+        actions.clear();
         return all;
     }
 
     /** Returns up to {@code count} randomly selected elements that match the filter. */
-    <T> List<T> some(int count, Collection<T> all, Predicate<T> wanted) {
+    <T> List<T> sample(int count, Collection<T> all, Predicate<T> filter) {
         List<T> found = new ArrayList<>(all);
-        found.removeIf(wanted.negate());
+        found.removeIf(filter.negate());
         Collections.shuffle(found, random);
         return found.subList(0, Math.min(count, found.size()));
     }
@@ -79,9 +79,9 @@ final class LocalNode {
      * Increments the version of the local record and returns the record, which the caller must
      * announce.
      */
-    MemberRecord next() {
+    MemberRecord nextVersion() {
         change(record.facts(), record.incarnation(), record.version() + 1);
-        record = record.in(record.state(), clock.wall());
+        record = record.withState(record.state(), clock.wall());
         return record;
     }
 
@@ -94,12 +94,12 @@ final class LocalNode {
         return record.state() == State.STARTING;
     }
 
-    void started() {
-        record = record.in(State.ALIVE, record.since());
+    void markStarted() {
+        record = record.withState(State.ALIVE, record.since());
     }
 
-    void leave() {
-        record = record.in(State.LEAVING, record.since());
+    void markLeaving() {
+        record = record.withState(State.LEAVING, record.since());
     }
 
     void publish(SortedMap<String, String> facts) {
@@ -107,8 +107,8 @@ final class LocalNode {
     }
 
     /** Returns whether an update reports this process as failed or left although it is alive. */
-    boolean isCalledFailed(MemberRecord update) {
-        return record.state() == State.ALIVE && update.process().equals(id()) && !update.lives();
+    boolean isReportedDead(MemberRecord update) {
+        return record.state() == State.ALIVE && update.process().equals(id()) && !update.isLive();
     }
 
     /**
@@ -118,7 +118,7 @@ final class LocalNode {
      *
      * @return whether this node must announce a new version of its record
      */
-    boolean refutes(MemberRecord update) {
+    boolean prepareRefutation(MemberRecord update) {
         if (record.state() == State.LEAVING || update.incarnation() < record.incarnation()) {
             return false;
         }

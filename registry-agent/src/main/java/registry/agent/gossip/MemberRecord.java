@@ -65,12 +65,12 @@ record MemberRecord(
 
     /** Returns whether a record that was received from the network may be used at all. */
     boolean isWellFormed(long wallMillis) {
-        InetSocketAddress at = at();
+        InetSocketAddress socketAddress = socketAddress();
         // Only the canonical form of an address is accepted, so that per-address limits cannot be
         // bypassed.
         return !name.isBlank()
-                && at != null
-                && address.equals(IpAddresses.shortest(at.getAddress()))
+                && socketAddress != null
+                && address.equals(IpAddresses.shortest(socketAddress.getAddress()))
                 && rpcPort >= 0
                 && rpcPort <= MAX_PORT
                 && incarnation <= wallMillis + INCARNATION_MARGIN_MILLIS;
@@ -112,44 +112,44 @@ record MemberRecord(
      * Returns a copy that entered the given state at wall-clock time {@code now}. The version is
      * unchanged.
      */
-    MemberRecord in(State next, long now) {
+    MemberRecord withState(State next, long now) {
         return with(facts, incarnation, version, next, now);
     }
 
     /**
      * Returns a copy with a marker that the process has exited while its host is still reachable.
      */
-    MemberRecord ended() {
-        return and(MembershipView.ENDED);
+    MemberRecord markExited() {
+        return withMarker(MembershipView.ENDED);
     }
 
     /** Returns a copy with a marker that hides the member from member lists. */
-    MemberRecord pruned() {
-        return and(PRUNED);
+    MemberRecord markPruned() {
+        return withMarker(PRUNED);
     }
 
     boolean isPruned() {
         return facts.containsKey(PRUNED);
     }
 
-    private MemberRecord and(String fact) {
-        var more = new TreeMap<>(facts);
-        more.put(fact, "1");
-        return with(more, incarnation, version, state, since);
+    private MemberRecord withMarker(String fact) {
+        var newFacts = new TreeMap<>(facts);
+        newFacts.put(fact, "1");
+        return with(newFacts, incarnation, version, state, since);
     }
 
     /**
      * Returns the record to store in place of {@code replaced}. This is the same record, except
      * that its version never decreases within an incarnation.
      */
-    MemberRecord after(MemberRecord replaced) {
+    MemberRecord asReplacementOf(MemberRecord replaced) {
         return replaced.incarnation == incarnation && replaced.version > version
                 ? with(facts, incarnation, replaced.version, state, since)
                 : this;
     }
 
     /** Returns the member's gossip address, or null if its IP address or port is invalid. */
-    @Nullable InetSocketAddress at() {
+    @Nullable InetSocketAddress socketAddress() {
         try {
             return new InetSocketAddress(InetAddress.ofLiteral(address), port);
         } catch (IllegalArgumentException e) {
@@ -169,7 +169,7 @@ record MemberRecord(
      * Returns whether the member is believed to be running, meaning that its state is {@code ALIVE}
      * or {@code LEAVING}.
      */
-    boolean lives() {
+    boolean isLive() {
         return state == State.ALIVE || state == State.LEAVING;
     }
 
@@ -177,7 +177,7 @@ record MemberRecord(
      * Returns whether the other record belongs to a different process with the same name (ignoring
      * case) or node ID.
      */
-    boolean clashesWith(MemberRecord other) {
+    boolean conflictsWith(MemberRecord other) {
         return !process.equals(other.process)
                 && (name.equalsIgnoreCase(other.name) || id.equals(other.id));
     }
@@ -187,11 +187,13 @@ record MemberRecord(
      * name or node ID at the same address.
      */
     boolean replaces(MemberRecord earlier) {
-        return clashesWith(earlier) && sharesAddress(earlier) && incarnation > earlier.incarnation;
+        return conflictsWith(earlier)
+                && sharesAddress(earlier)
+                && incarnation > earlier.incarnation;
     }
 
     /** Returns the error message for a node that tries to use this member's name or node ID. */
-    String refusal() {
+    String nameConflictMessage() {
         return "node name \"%s\" with node ID %s is in use by a live member at %s:%d; "
                 + "choose a different -node and -node-id, or stop that agent"
                         .formatted(name, id, address, port);

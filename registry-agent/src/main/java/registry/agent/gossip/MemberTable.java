@@ -47,8 +47,8 @@ final class MemberTable {
                     .thenComparingLong(MemberRecord::since)
                     .thenComparing(MemberRecord::name);
 
-    private final long failedMillis;
-    private final long leftMillis;
+    private final long failedTtlMillis;
+    private final long leftTtlMillis;
 
     @GuardedBy("this")
     private final SortedMap<String, MemberRecord> members = new TreeMap<>();
@@ -73,9 +73,9 @@ final class MemberTable {
      * @param failedTtlMillis how long a failed member is kept
      * @param leftTtlMillis how long a member that has left is kept
      */
-    MemberTable(long failedMillis, long leftMillis) {
-        this.failedMillis = failedMillis;
-        this.leftMillis = leftMillis;
+    MemberTable(long failedTtlMillis, long leftTtlMillis) {
+        this.failedTtlMillis = failedTtlMillis;
+        this.leftTtlMillis = leftTtlMillis;
     }
 
     @GuardedBy("this")
@@ -106,8 +106,8 @@ final class MemberTable {
     }
 
     /** Stores this node's record, which is exempt from the size limits. */
-    synchronized void putOwn(MemberRecord own) {
-        store(own, own.maxJsonBytes());
+    synchronized void putLocal(MemberRecord localRecord) {
+        store(localRecord, localRecord.maxJsonBytes());
     }
 
     /**
@@ -116,16 +116,16 @@ final class MemberTable {
      *
      * @return whether the record was stored
      */
-    synchronized boolean merge(MemberRecord news, long now) {
-        if (!isNews(news) || isOver(news, now)) {
+    synchronized boolean merge(MemberRecord update, long now) {
+        if (!isNewer(update) || isExpired(update, now)) {
             return false;
         }
-        int bytes = news.maxJsonBytes();
-        if (bytes > MAX_RECORD_BYTES || !makeRoom(news, bytes)) {
+        int bytes = update.maxJsonBytes();
+        if (bytes > MAX_RECORD_BYTES || !makeRoom(update, bytes)) {
             return false;
         }
-        MemberRecord known = members.get(key(news.name()));
-        store(known == null ? news : news.after(known), bytes);
+        MemberRecord known = members.get(key(update.name()));
+        store(known == null ? update : update.asReplacementOf(known), bytes);
         return true;
     }
 
@@ -135,12 +135,12 @@ final class MemberTable {
      * converge.
      */
     @GuardedBy("this")
-    private boolean makeRoom(MemberRecord news, int bytes) {
-        String key = key(news.name());
+    private boolean makeRoom(MemberRecord update, int bytes) {
+        String key = key(update.name());
         while (bytes > sizes.getOrDefault(key, 0)
                 && totalBytes - sizes.getOrDefault(key, 0) + bytes > MAX_TABLE_BYTES) {
             if (departed.isEmpty()
-                    || !news.lives() && EVICTION_ORDER.compare(departed.first(), news) >= 0) {
+                    || !update.isLive() && EVICTION_ORDER.compare(departed.first(), update) >= 0) {
                 return false;
             }
             log.debug("evicting departed member from full table: node={}", departed.first().name());
@@ -158,16 +158,16 @@ final class MemberTable {
         return Stream.of(key(update.name()), keys.get(update.id()))
                 .filter(Objects::nonNull)
                 .flatMap(key -> Stream.ofNullable(members.get(key)))
-                .filter(holder -> holder.lives() && update.incarnation() >= holder.incarnation())
+                .filter(holder -> holder.isLive() && update.incarnation() >= holder.incarnation())
                 .filter(holder ->
                         holder.process().equals(update.process())
                                 ? !holder.hasSameIdentity(update)
-                                : !(update.lives() && holder.isSameNode(update)))
+                                : !(update.isLive() && holder.isSameNode(update)))
                 .findFirst();
     }
 
     /** Returns whether a record belongs to an unknown member or supersedes the stored record. */
-    synchronized boolean isNews(MemberRecord record) {
+    synchronized boolean isNewer(MemberRecord record) {
         MemberRecord known = members.get(key(record.name()));
         return known == null || supersedes(record, known);
     }
@@ -176,17 +176,17 @@ final class MemberTable {
      * Returns the stored records that are missing from {@code remoteRecords} or supersede their
      * counterparts there.
      */
-    synchronized List<MemberRecord> newerThan(List<MemberRecord> theirs) {
+    synchronized List<MemberRecord> newerThan(List<MemberRecord> remoteRecords) {
         Map<String, MemberRecord> known = new HashMap<>();
-        theirs.forEach(record -> known.put(key(record.name()), record));
-        List<MemberRecord> news = new ArrayList<>();
+        remoteRecords.forEach(record -> known.put(key(record.name()), record));
+        List<MemberRecord> newer = new ArrayList<>();
         members.forEach((key, member) -> {
             MemberRecord old = known.get(key);
             if (old == null || supersedes(member, old)) {
-                news.add(member);
+                newer.add(member);
             }
         });
-        return news;
+        return newer;
     }
 
     /**
@@ -202,20 +202,20 @@ final class MemberTable {
      *   <li>The later state wins, in the order ALIVE, LEAVING, FAILED, LEFT, pruned.
      * </ol>
      */
-    static boolean supersedes(MemberRecord news, MemberRecord known) {
-        if (news.incarnation() != known.incarnation()) {
-            return news.incarnation() > known.incarnation();
+    static boolean supersedes(MemberRecord update, MemberRecord known) {
+        if (update.incarnation() != known.incarnation()) {
+            return update.incarnation() > known.incarnation();
         }
-        if (known.state() == State.FAILED && news.state() == State.LEFT) {
+        if (known.state() == State.FAILED && update.state() == State.LEFT) {
             return true;
         }
-        if (known.state() == State.LEFT && news.state() == State.FAILED) {
+        if (known.state() == State.LEFT && update.state() == State.FAILED) {
             return false;
         }
-        if (news.version() != known.version()) {
-            return news.version() > known.version();
+        if (update.version() != known.version()) {
+            return update.version() > known.version();
         }
-        return rank(news) > rank(known);
+        return rank(update) > rank(known);
     }
 
     private static int rank(MemberRecord record) {
@@ -232,18 +232,19 @@ final class MemberTable {
      * any.
      */
     synchronized boolean reap(long now) {
-        List<MemberRecord> over = departed.stream().filter(member -> isOver(member, now)).toList();
-        for (MemberRecord member : over) {
+        List<MemberRecord> expired =
+                departed.stream().filter(member -> isExpired(member, now)).toList();
+        for (MemberRecord member : expired) {
             log.debug("reaping departed member: node={} state={}", member.name(), member.state());
             drop(member);
         }
-        return !over.isEmpty();
+        return !expired.isEmpty();
     }
 
-    private boolean isOver(MemberRecord member, long now) {
+    private boolean isExpired(MemberRecord member, long now) {
         return switch (member.state()) {
-            case FAILED -> now - member.since() > failedMillis;
-            case LEFT -> now - member.since() > leftMillis;
+            case FAILED -> now - member.since() > failedTtlMillis;
+            case LEFT -> now - member.since() > leftTtlMillis;
             case STARTING, ALIVE, LEAVING -> false;
         };
     }
@@ -251,7 +252,7 @@ final class MemberTable {
     /** Returns a digest of the visible members. Tables that agree have the same digest. */
     synchronized long digest() {
         long sum = 0;
-        for (MemberRecord member : shown()) {
+        for (MemberRecord member : visible()) {
             if (member.state() == State.STARTING) {
                 continue;
             }
@@ -282,30 +283,30 @@ final class MemberTable {
     }
 
     /** Returns the member with the given process ID, if any. */
-    synchronized Optional<MemberRecord> ofProcess(UUID process) {
+    synchronized Optional<MemberRecord> findByProcess(UUID process) {
         return Optional.ofNullable(keys.get(process)).map(members::get);
     }
 
     /** Returns the other live processes that have the record's name or node ID. */
-    synchronized List<MemberRecord> rivals(MemberRecord record) {
-        List<MemberRecord> rivals = new ArrayList<>();
+    synchronized List<MemberRecord> findConflicts(MemberRecord record) {
+        List<MemberRecord> conflicts = new ArrayList<>();
         for (String key : new String[] {key(record.name()), keys.get(record.id())}) {
             MemberRecord known = key == null ? null : members.get(key);
             if (known != null
-                    && known.lives()
-                    && known.clashesWith(record)
-                    && !rivals.contains(known)) {
-                rivals.add(known);
+                    && known.isLive()
+                    && known.conflictsWith(record)
+                    && !conflicts.contains(known)) {
+                conflicts.add(known);
             }
         }
-        return rivals;
+        return conflicts;
     }
 
     /** Returns the gossip addresses of the live members. */
-    synchronized Set<InetSocketAddress> addresses() {
+    synchronized Set<InetSocketAddress> liveAddresses() {
         return members.values().stream()
-                .filter(MemberRecord::lives)
-                .map(MemberRecord::at)
+                .filter(MemberRecord::isLive)
+                .map(MemberRecord::socketAddress)
                 .collect(Collectors.toSet());
     }
 
@@ -313,7 +314,7 @@ final class MemberTable {
      * Returns all members except pruned ones, which remain in the table as tombstones so that
      * gossip cannot bring them back.
      */
-    synchronized List<MemberRecord> shown() {
+    synchronized List<MemberRecord> visible() {
         return members.values().stream().filter(member -> !member.isPruned()).toList();
     }
 

@@ -53,29 +53,29 @@ import registry.rpc.membership.MembershipView.State;
  */
 class MembershipProtocol {
     private static final Logger log = LoggerFactory.getLogger(MembershipProtocol.class);
-    private static final long UPKEEP_INTERVAL = 1_000;
+    private static final long MAINTENANCE_INTERVAL_MILLIS = 1_000;
 
     /**
      * The delay before the next seed is contacted. The first seed usually responds within this
      * time.
      */
-    private static final long SEED_INTERVAL = 300;
+    private static final long SEED_INTERVAL_MILLIS = 300;
 
-    private static final long GREETING_INTERVAL = 5_000;
+    private static final long TABLE_RESEND_INTERVAL_MILLIS = 5_000;
 
     /**
      * The maximum number of joining nodes that are sent the full table within {@link
      * #TABLE_RESEND_INTERVAL_MILLIS}.
      */
-    private static final int MAX_GREETED = 1_024;
+    private static final int MAX_TABLE_RECIPIENTS = 1_024;
 
     /**
      * The interval between messages to a process that has this node's name or ID. Once the cluster
      * has accepted this node, {@link #ACCEPTED_CLAIM_INTERVAL_MILLIS} applies instead.
      */
-    private static final long CLAIM_INTERVAL = 500;
+    private static final long CLAIM_INTERVAL_MILLIS = 500;
 
-    private static final long LATE_CLAIM_INTERVAL = 10_000;
+    private static final long ACCEPTED_CLAIM_INTERVAL_MILLIS = 10_000;
 
     private final LocalNode node;
     private final LocalClock clock;
@@ -86,7 +86,7 @@ class MembershipProtocol {
     private final Displacements displacements;
 
     private boolean running;
-    private long nextUpkeep = Long.MIN_VALUE;
+    private long nextMaintenance = Long.MIN_VALUE;
     private long nextClaim = ProbeTarget.NEVER;
 
     /** The seeds that have not yet been contacted in the current join attempt. */
@@ -95,7 +95,7 @@ class MembershipProtocol {
     private long nextSeed = ProbeTarget.NEVER;
 
     /** The process that was most recently reported to have this node's name or ID. */
-    private @Nullable MemberRecord rival;
+    private @Nullable MemberRecord conflictingMember;
 
     /** Whether this node has started and no server has acknowledged its record yet. */
     private boolean awaitsServerAck;
@@ -104,7 +104,7 @@ class MembershipProtocol {
     private boolean changed;
 
     /** The number of live members, including this node. */
-    private int alive = 1;
+    private int liveCount = 1;
 
     private List<MemberRecord> failed = List.of();
 
@@ -115,16 +115,16 @@ class MembershipProtocol {
     private final SequencedMap<UUID, Suspicion> suspicions = new LinkedHashMap<>();
 
     /** The neighbors that have not yet acknowledged that this node is leaving. */
-    private final Set<UUID> leaveAcks = new HashSet<>();
+    private final Set<UUID> pendingLeaveAcks = new HashSet<>();
 
     /** The time at which each recently joined process was sent the full table. */
-    private final Map<UUID, Long> greeted = new HashMap<>();
+    private final Map<UUID, Long> tableSentAt = new HashMap<>();
 
     /**
      * The time by which this node expects to have caught up on the updates that it missed while it
      * was unreachable.
      */
-    private long upToDate;
+    private long caughtUpAt;
 
     /**
      * A pending failure report.
@@ -149,31 +149,32 @@ class MembershipProtocol {
      *
      * @param time the monotonic time in milliseconds
      */
-    List<ProtocolAction> step(long time, ProtocolEvent input) {
-        long delay = clock.advance(time, running ? due() : time);
-        if (delay > FailureDetector.SILENCE) {
+    List<ProtocolAction> step(long time, ProtocolEvent event) {
+        long delay = clock.advance(time, running ? nextDeadline() : time);
+        if (delay > FailureDetector.SUSPECT_TIMEOUT_MILLIS) {
             node.log(
                     Level.WARN,
                     "gossip was stalled because this process was paused or overloaded: duration_millis=%d",
                     delay);
-            onAbsence();
+            resetSuspicions();
         }
-        switch (input) {
+        switch (event) {
             case ProtocolEvent.Tick tick -> onTick(tick.wallMillis());
-            case ProtocolEvent.Seeds found -> lookFor(found.seeds());
+            case ProtocolEvent.Seeds found -> startJoinAttempt(found.seeds());
             case ProtocolEvent.Started _ -> onStarted();
             case ProtocolEvent.Packet packet -> onDatagram(packet.datagram(), packet.from());
             case ProtocolEvent.Ping ping -> onPing(ping.from(), ping.wantsAck());
             case ProtocolEvent.Message message -> onMessage(message.from(), message.message());
-            case ProtocolEvent.ConnectionLost lost -> detector.onConnectionLost(lost.at());
-            case ProtocolEvent.Refused refused -> onRefused(refused.at());
-            case ProtocolEvent.Broadcast own -> dissemination.broadcast(node.id(), own.message());
+            case ProtocolEvent.ConnectionLost lost -> detector.onConnectionLost(lost.address());
+            case ProtocolEvent.Refused refused -> onRefused(refused.address());
+            case ProtocolEvent.Broadcast broadcast ->
+                    dissemination.broadcast(node.id(), broadcast.message());
             case ProtocolEvent.Publish facts -> {
                 node.publish(facts.facts());
                 announce();
             }
             case ProtocolEvent.Leave leave -> leave();
-            case ProtocolEvent.ForceLeave order -> forceLeave(order.name(), order.prune());
+            case ProtocolEvent.ForceLeave request -> forceLeave(request.name(), request.prune());
         }
         displacements.takeUnrefuted().forEach(update -> apply(update, null, true));
         if (changed) {
@@ -181,16 +182,16 @@ class MembershipProtocol {
             List<MemberRecord> all = table.all();
             // Comparing tables with a new neighbor also opens a TCP connection, whose closing
             // reveals when that process exits.
-            detector.watch(Neighbors.of(node.id(), node.isStarting() ? List.of() : all))
+            detector.updateNeighbors(Neighbors.of(node.id(), node.isStarting() ? List.of() : all))
                     .forEach(dissemination::compare);
             failed = all.stream().filter(member -> member.state() == State.FAILED).toList();
-            alive = Math.max(1, (int) all.stream().filter(MemberRecord::lives).count());
-            node.act(new ProtocolAction.Changed());
+            liveCount = Math.max(1, (int) all.stream().filter(MemberRecord::isLive).count());
+            node.emit(new ProtocolAction.Changed());
         }
-        if (clock.now() >= dissemination.spreadAt()) {
-            dissemination.spread();
+        if (clock.now() >= dissemination.nextFlushAt()) {
+            dissemination.flush();
         }
-        return node.takeOutputs();
+        return node.takeActions();
     }
 
     private void onTick(long wallMillis) {
@@ -201,11 +202,11 @@ class MembershipProtocol {
             announce();
         }
         if (now >= nextSeed) {
-            askNextSeed();
+            contactNextSeed();
         }
-        if (now >= nextUpkeep) {
-            nextUpkeep = now + UPKEEP_INTERVAL;
-            upkeep();
+        if (now >= nextMaintenance) {
+            nextMaintenance = now + MAINTENANCE_INTERVAL_MILLIS;
+            runMaintenance();
         }
         dissemination.tick();
         if (now >= nextClaim) {
@@ -217,14 +218,14 @@ class MembershipProtocol {
         detector.tick().forEach(this::onFailure);
     }
 
-    private void upkeep() {
-        List<ProbeTarget> neighbours = detector.neighbours();
-        if (!neighbours.isEmpty()) {
-            nameConflict.metOthers(time());
+    private void runMaintenance() {
+        List<ProbeTarget> neighbors = detector.neighbors();
+        if (!neighbors.isEmpty()) {
+            nameConflict.onNeighborsPresent(time());
         }
         if (node.isStarting()) {
             // Other members send no updates to a node that is still starting, so it has to poll.
-            node.some(1, table.all(), MemberRecord::lives).forEach(dissemination::compare);
+            node.sample(1, table.all(), MemberRecord::isLive).forEach(dissemination::compare);
         }
         reconnect();
         changed |= table.reap(clock.wall());
@@ -234,11 +235,11 @@ class MembershipProtocol {
      * Returns the monotonic time by which the next {@link ProtocolEvent.Tick} must be delivered.
      */
     long wakeAt() {
-        return clock.timeOf(due());
+        return clock.toMonotonic(nextDeadline());
     }
 
-    private long due() {
-        long next = Math.min(detector.wakeAt(), dissemination.spreadAt());
+    private long nextDeadline() {
+        long next = Math.min(detector.wakeAt(), dissemination.nextFlushAt());
         next = Math.min(next, Math.min(nextSeed, nextClaim));
         return suspicions.isEmpty()
                 ? next
@@ -246,14 +247,14 @@ class MembershipProtocol {
     }
 
     long time() {
-        return clock.timeOf(clock.now());
+        return clock.toMonotonic(clock.now());
     }
 
     // Joining and leaving
 
-    private void lookFor(Collection<Seed> addresses) {
+    private void startJoinAttempt(Collection<Seed> addresses) {
         seeds.clear();
-        seeds.addAll(node.some(addresses.size(), addresses, any -> true));
+        seeds.addAll(node.sample(addresses.size(), addresses, any -> true));
         nextSeed = Math.min(clock.now(), nextSeed);
     }
 
@@ -262,11 +263,11 @@ class MembershipProtocol {
      * already knows other members only compares digests. Otherwise a busy server that all nodes
      * consider failed would have to send its full table to each of them.
      */
-    private void askNextSeed() {
+    private void contactNextSeed() {
         boolean isAlone = table.all().stream().noneMatch(this::isLivePeer);
-        Set<InetSocketAddress> live = table.addresses();
+        Set<InetSocketAddress> live = table.liveAddresses();
         seeds.removeIf(seed -> live.contains(seed.address()) || !isAlone && isReconnected(seed));
-        nextSeed = seeds.isEmpty() ? ProbeTarget.NEVER : clock.now() + SEED_INTERVAL;
+        nextSeed = seeds.isEmpty() ? ProbeTarget.NEVER : clock.now() + SEED_INTERVAL_MILLIS;
         Seed seed = seeds.poll();
         if (seed != null) {
             dissemination.contact(seed, isAlone);
@@ -274,14 +275,15 @@ class MembershipProtocol {
     }
 
     private boolean isLivePeer(MemberRecord member) {
-        return member.lives() && !member.process().equals(node.id());
+        return member.isLive() && !member.process().equals(node.id());
     }
 
     /** Returns whether {@link #reconnect} already contacts the node that a seed expects. */
     private boolean isReconnected(Seed seed) {
         return failed.stream()
                 .anyMatch(member ->
-                        member.id().equals(seed.nodeId()) && seed.address().equals(member.at()));
+                        member.id().equals(seed.nodeId())
+                                && seed.address().equals(member.socketAddress()));
     }
 
     /**
@@ -289,16 +291,16 @@ class MembershipProtocol {
      */
     private void onStarted() {
         log.debug("local member state changed: from={} to={}", node.record().state(), State.ALIVE);
-        node.started();
+        node.markStarted();
         announce();
         List<MemberRecord> servers =
                 table.all().stream()
                         .filter(member -> member.server() && isLivePeer(member))
                         .toList();
-        servers.forEach(server -> dissemination.tell(server, List.of()));
+        servers.forEach(server -> dissemination.send(server, List.of()));
         awaitsServerAck = !servers.isEmpty();
         if (!awaitsServerAck) {
-            node.act(new ProtocolAction.Announced());
+            node.emit(new ProtocolAction.Announced());
         }
     }
 
@@ -308,17 +310,17 @@ class MembershipProtocol {
      * second by the cluster as a whole.
      */
     private void reconnect() {
-        if (!failed.isEmpty() && node.random.nextInt(alive) < failed.size()) {
-            node.some(1, failed, any -> true).forEach(this::askToRefute);
+        if (!failed.isEmpty() && node.random.nextInt(liveCount) < failed.size()) {
+            node.sample(1, failed, any -> true).forEach(this::requestRefutation);
         }
     }
 
     /** Creates a new version of this node's record and queues it for the neighbors. */
     private void announce() {
-        MemberRecord own = node.next();
-        table.putOwn(own);
+        MemberRecord localRecord = node.nextVersion();
+        table.putLocal(localRecord);
         changed = true;
-        dissemination.add(own, null, false);
+        dissemination.enqueue(localRecord, null, false);
     }
 
     /**
@@ -328,15 +330,15 @@ class MembershipProtocol {
     private void leave() {
         log.debug(
                 "local member state changed: from={} to={}", node.record().state(), State.LEAVING);
-        node.leave();
+        node.markLeaving();
         announce();
-        dissemination.spread();
-        for (ProbeTarget peer : detector.neighbours()) {
-            leaveAcks.add(peer.id);
-            node.act(new ProtocolAction.Ping(peer.at, true));
+        dissemination.flush();
+        for (ProbeTarget peer : detector.neighbors()) {
+            pendingLeaveAcks.add(peer.id);
+            node.emit(new ProtocolAction.Ping(peer.address, true));
         }
-        if (leaveAcks.isEmpty()) {
-            node.act(new ProtocolAction.Left());
+        if (pendingLeaveAcks.isEmpty()) {
+            node.emit(new ProtocolAction.Left());
         }
     }
 
@@ -345,20 +347,20 @@ class MembershipProtocol {
         if (known == null || known.state() == State.ALIVE || known.state() == State.STARTING) {
             return;
         }
-        MemberRecord left = known.in(State.LEFT, clock.wall());
-        apply(prune ? left.pruned() : left, null, true);
+        MemberRecord left = known.withState(State.LEFT, clock.wall());
+        apply(prune ? left.markPruned() : left, null, true);
     }
 
     // Incoming messages
 
     private void onDatagram(Datagram datagram, InetSocketAddress from) {
-        if (!isForMe(datagram)) {
+        if (!isForThisProcess(datagram)) {
             return;
         }
         if (datagram.kind() == Kind.SUSPECT) {
-            table.ofProcess(datagram.target())
-                    .filter(MemberRecord::lives)
-                    .map(member -> member.in(State.FAILED, clock.wall()))
+            table.findByProcess(datagram.target())
+                    .filter(MemberRecord::isLive)
+                    .map(member -> member.withState(State.FAILED, clock.wall()))
                     .ifPresent(failure -> onUpdate(failure, datagram.source()));
             return;
         }
@@ -369,33 +371,33 @@ class MembershipProtocol {
     /**
      * Returns whether a datagram is addressed to this process. Any other datagram may be a replay.
      */
-    private boolean isForMe(Datagram datagram) {
+    private boolean isForThisProcess(Datagram datagram) {
         return datagram.receiver().equals(node.id());
     }
 
     private void onPing(UUID from, boolean wantsAck) {
         onAlive(from);
         if (wantsAck) {
-            table.ofProcess(from)
-                    .map(MemberRecord::at)
-                    .ifPresent(place -> node.act(new ProtocolAction.Ping(place, false)));
+            table.findByProcess(from)
+                    .map(MemberRecord::socketAddress)
+                    .ifPresent(address -> node.emit(new ProtocolAction.Ping(address, false)));
             return;
         }
         detector.onAck(from);
-        if (awaitsServerAck && table.ofProcess(from).filter(MemberRecord::server).isPresent()) {
+        if (awaitsServerAck && table.findByProcess(from).filter(MemberRecord::server).isPresent()) {
             awaitsServerAck = false;
             nameConflict.accept();
-            node.act(new ProtocolAction.Announced());
+            node.emit(new ProtocolAction.Announced());
         }
-        if (leaveAcks.remove(from) && leaveAcks.isEmpty()) {
-            node.act(new ProtocolAction.Left());
+        if (pendingLeaveAcks.remove(from) && pendingLeaveAcks.isEmpty()) {
+            node.emit(new ProtocolAction.Left());
         }
     }
 
     private void onRefused(InetSocketAddress address) {
         detector.onRefused(address);
-        if (rival != null && address.equals(rival.at())) {
-            nameConflict.rivalIsDown();
+        if (conflictingMember != null && address.equals(conflictingMember.socketAddress())) {
+            nameConflict.onHolderDown();
         }
     }
 
@@ -408,11 +410,11 @@ class MembershipProtocol {
         if (cleared != null) {
             log.debug("suspect member responded: node={}", cleared.failure().name());
         }
-        MemberRecord member = table.ofProcess(process).orElse(null);
-        boolean isBack = detector.onAlive(process);
-        if (member != null && !member.lives()) {
-            askToRefute(member);
-        } else if (member != null && isBack) {
+        MemberRecord member = table.findByProcess(process).orElse(null);
+        boolean hasReconnected = detector.onAlive(process);
+        if (member != null && !member.isLive()) {
+            requestRefutation(member);
+        } else if (member != null && hasReconnected) {
             // When two processes connect to each other simultaneously, one connection is closed
             // and its messages may be lost. Compare tables to recover them.
             dissemination.compare(member);
@@ -428,37 +430,40 @@ class MembershipProtocol {
         }
         // In a forwarded broadcast, the self record belongs to the originator and not to the
         // sender.
-        MemberRecord own = self != null && self.process().equals(from) ? self : null;
-        if (own != null && message.envelope() != null) {
-            onEnvelope(own, message.envelope());
+        MemberRecord senderRecord = self != null && self.process().equals(from) ? self : null;
+        if (senderRecord != null && message.envelope() != null) {
+            onEnvelope(senderRecord, message.envelope());
         }
         if (self != null && !isUsable(self)) {
             return;
         }
-        MemberRecord sender = own != null ? own : table.ofProcess(from).orElse(null);
+        MemberRecord sender =
+                senderRecord != null ? senderRecord : table.findByProcess(from).orElse(null);
         List<MemberRecord> members =
                 message.members().stream()
                         .filter(member -> member.state() != State.STARTING && isUsable(member))
                         .toList();
         dissemination.broadcast(from, message);
         if (message.keyringAnswer() != null) {
-            node.act(new ProtocolAction.Deliver(GossipMessage.answer(message.keyringAnswer())));
+            node.emit(
+                    new ProtocolAction.Deliver(
+                            GossipMessage.keyringResponse(message.keyringAnswer())));
         }
         MemberRecord before = node.record();
         members.forEach(member -> onUpdate(member, from));
         boolean hasRefuted =
-                !node.record().equals(before) || members.stream().anyMatch(node::isCalledFailed);
+                !node.record().equals(before) || members.stream().anyMatch(node::isReportedDead);
         List<MemberRecord> refutations = refutations(members);
         if (hasRefuted || !refutations.isEmpty()) {
-            dissemination.tell(sender, refutations);
+            dissemination.send(sender, refutations);
         }
-        if (own != null) {
-            onOwnRecord(own, message.upMillis(), message.ask());
+        if (senderRecord != null) {
+            onSenderRecord(senderRecord, message.upMillis(), message.ask());
         } else if (message.ask()) {
-            dissemination.tell(sender, List.of());
+            dissemination.send(sender, List.of());
         }
         if (!message.members().isEmpty()) {
-            nameConflict.welcome();
+            nameConflict.onMembersReceived();
         }
         if (message.comparison() != null) {
             dissemination.onComparison(sender, message.comparison(), members);
@@ -480,10 +485,10 @@ class MembershipProtocol {
         if (envelope.to().isEmpty()) {
             dissemination.respondToJoin(sender, envelope.joinAddress());
         } else {
-            node.act(new ProtocolAction.JoinResponse(envelope.joinAddress(), sender));
+            node.emit(new ProtocolAction.JoinResponse(envelope.joinAddress(), sender));
         }
         if (!isUsable(sender)) {
-            node.act(new ProtocolAction.WrongDatacenter(sender));
+            node.emit(new ProtocolAction.WrongDatacenter(sender));
         }
     }
 
@@ -491,40 +496,41 @@ class MembershipProtocol {
      * Handles the sender's record of itself, which is stored unless a live process has its name or
      * ID.
      */
-    private void onOwnRecord(MemberRecord record, long upMillis, boolean asks) {
-        if (record.clashesWith(node.record())) {
+    private void onSenderRecord(MemberRecord record, long upMillis, boolean wantsTable) {
+        if (record.conflictsWith(node.record())) {
             onNameConflict(record, upMillis);
             return;
         }
-        for (MemberRecord holder : table.rivals(record)) {
+        for (MemberRecord holder : table.findConflicts(record)) {
             if (!record.replaces(holder)) {
                 // Send the current holder's record to the sender. A sender at another address then
                 // contacts the holder itself. At the same address, this is probably a delayed
                 // message from an exited process, and the sender refutes the record if it is still
                 // running.
-                dissemination.tell(record, GossipMessage.of(null, 0, List.of(holder)));
+                dissemination.send(record, GossipMessage.of(null, 0, List.of(holder)));
                 if (!record.sharesAddress(holder)) {
-                    detector.dispute(holder);
+                    detector.probeNameHolder(holder);
                 }
                 return;
             }
         }
         if (record.state() != State.STARTING) {
-            onOwnUpdate(record);
+            storeSenderRecord(record);
         }
-        if (asks && greets(record.process())) {
+        if (wantsTable && tryAcquireTableSend(record.process())) {
             dissemination.compare(record, 1, table.all());
         }
     }
 
-    private void onOwnUpdate(MemberRecord record) {
-        boolean isNewProcess = table.ofProcess(record.process()).isEmpty();
+    private void storeSenderRecord(MemberRecord record) {
+        boolean isNewProcess = table.findByProcess(record.process()).isEmpty();
         onUpdate(record, record.process());
         MemberRecord stored = table.find(record.name()).orElse(record);
         if (isNewProcess && isServer() && stored.equals(record)) {
-            node.act(new ProtocolAction.Ping(Objects.requireNonNull(record.at()), false));
+            node.emit(
+                    new ProtocolAction.Ping(Objects.requireNonNull(record.socketAddress()), false));
         } else if (isContradiction(stored, record)) {
-            dissemination.tell(record, GossipMessage.of(null, 0, List.of(stored)));
+            dissemination.send(record, GossipMessage.of(null, 0, List.of(stored)));
         }
     }
 
@@ -533,7 +539,7 @@ class MembershipProtocol {
      * sent and is not older. The sender must see the stored record in order to refute it.
      */
     private static boolean isContradiction(MemberRecord stored, MemberRecord sent) {
-        return stored.lives()
+        return stored.isLive()
                 && stored.process().equals(sent.process())
                 && !stored.equals(sent)
                 && !MemberTable.supersedes(sent, stored);
@@ -543,9 +549,10 @@ class MembershipProtocol {
      * Returns whether a joining node may be sent the full table, and records that it was. This rate
      * limit is needed because a node may repeat its request before the table arrives.
      */
-    private boolean greets(UUID newcomer) {
-        greeted.values().removeIf(when -> clock.now() - when > GREETING_INTERVAL);
-        return greeted.size() < MAX_GREETED && greeted.putIfAbsent(newcomer, clock.now()) == null;
+    private boolean tryAcquireTableSend(UUID newcomer) {
+        tableSentAt.values().removeIf(when -> clock.now() - when > TABLE_RESEND_INTERVAL_MILLIS);
+        return tableSentAt.size() < MAX_TABLE_RECIPIENTS
+                && tableSentAt.putIfAbsent(newcomer, clock.now()) == null;
     }
 
     // Suspicion, refutation and confirmation
@@ -555,12 +562,12 @@ class MembershipProtocol {
                 Level.INFO,
                 "gossip member is unresponsive: node=%s address=%s silent_millis=%d refused=%b",
                 peer.name,
-                peer.at,
+                peer.address,
                 clock.now() - peer.aliveAt,
                 detector.isRefused(peer));
-        node.act(new ProtocolAction.Disconnect(peer.at));
-        if (peer.isNeighbour) {
-            dissemination.tellServers(peer);
+        node.emit(new ProtocolAction.Disconnect(peer.address));
+        if (peer.isNeighbor) {
+            dissemination.reportToServers(peer);
         }
         confirm(peer.id, detector.isRefused(peer));
     }
@@ -571,13 +578,13 @@ class MembershipProtocol {
      * @param isRefused whether the host is known to be up, so that only the process has exited
      */
     private void confirm(UUID process, boolean isRefused) {
-        table.ofProcess(process)
-                .filter(MemberRecord::lives)
+        table.findByProcess(process)
+                .filter(MemberRecord::isLive)
                 .ifPresent(member -> {
                     boolean hasLeft = member.state() == State.LEAVING;
                     State state = hasLeft ? State.LEFT : State.FAILED;
-                    MemberRecord gone = member.in(state, clock.wall());
-                    apply(isRefused ? gone.ended() : gone, null, true);
+                    MemberRecord departed = member.withState(state, clock.wall());
+                    apply(isRefused ? departed.markExited() : departed, null, true);
                 });
     }
 
@@ -587,35 +594,36 @@ class MembershipProtocol {
      * member's neighbors probe it, because a busy member could not respond to hundreds of nodes.
      */
     private void onUpdate(MemberRecord update, UUID from) {
-        if (update.process().equals(node.id()) || update.clashesWith(node.record())) {
+        if (update.process().equals(node.id()) || update.conflictsWith(node.record())) {
             onUpdateOfSelf(update);
             return;
         }
-        if (!table.isNews(update)) {
+        if (!table.isNewer(update)) {
             return;
         }
-        MemberRecord known = table.ofProcess(update.process()).orElse(null);
+        MemberRecord known = table.findByProcess(update.process()).orElse(null);
         if (known != null && !known.name().equals(update.name())) {
             return; // A process never changes its name.
         }
         MemberRecord displaced = table.displacedBy(update).orElse(null);
         if (displaced != null) {
             if (displacements.hold(update, displaced)) {
-                dissemination.tell(displaced, List.of(update));
+                dissemination.send(displaced, List.of(update));
             }
-        } else if (update.lives() || known == null || !known.lives()) {
+        } else if (update.isLive() || known == null || !known.isLive()) {
             apply(update, from, true);
-        } else if (isServer() || detector.watches(update.process())) {
+        } else if (isServer() || detector.isNeighbor(update.process())) {
             suspect(known, update);
         } else {
-            long since = Math.max(clock.now(), upToDate);
-            var suspicion = new Suspicion(update, since + FailureDetector.PROBE_REPORTED);
+            long since = Math.max(clock.now(), caughtUpAt);
+            var suspicion =
+                    new Suspicion(update, since + FailureDetector.REPORTED_FAILURE_TIMEOUT_MILLIS);
             if (suspicions.putIfAbsent(update.process(), suspicion) == null) {
                 log.debug(
                         "suspecting member after report: node={} reported_state={}",
                         update.name(),
                         update.state());
-                dissemination.add(update, from, false);
+                dissemination.enqueue(update, from, false);
             }
         }
     }
@@ -630,9 +638,9 @@ class MembershipProtocol {
      */
     private List<MemberRecord> refutations(List<MemberRecord> records) {
         return records.stream()
-                .filter(record -> !record.lives() && !table.isNews(record))
-                .flatMap(record -> table.ofProcess(record.process()).stream())
-                .filter(known -> known.lives() && !known.process().equals(node.id()))
+                .filter(record -> !record.isLive() && !table.isNewer(record))
+                .flatMap(record -> table.findByProcess(record.process()).stream())
+                .filter(known -> known.isLive() && !known.process().equals(node.id()))
                 .toList();
     }
 
@@ -642,21 +650,21 @@ class MembershipProtocol {
      */
     private void suspect(MemberRecord member, MemberRecord failure) {
         if (detector.suspect(member)) {
-            askToRefute(failure);
+            requestRefutation(failure);
         }
     }
 
-    private void askToRefute(MemberRecord failure) {
-        dissemination.tell(failure, List.of(failure));
+    private void requestRefutation(MemberRecord failure) {
+        dissemination.send(failure, List.of(failure));
     }
 
     /**
      * Discards pending suspicions and delays new ones after this node was stalled or considered
      * failed. It may have missed refutations in the meantime.
      */
-    private void onAbsence() {
+    private void resetSuspicions() {
         suspicions.clear();
-        upToDate = clock.now() + 2 * Dissemination.COMPARE_INTERVAL;
+        caughtUpAt = clock.now() + 2 * Dissemination.COMPARE_INTERVAL_MILLIS;
     }
 
     /**
@@ -665,18 +673,18 @@ class MembershipProtocol {
      * @param from the process that sent the record, or null if the change originates from this node
      * @param shouldGossip whether to forward the record to the neighbors
      */
-    private void apply(MemberRecord update, @Nullable UUID from, boolean isNews) {
-        List<MemberRecord> past = table.rivals(update);
-        MemberRecord known = table.ofProcess(update.process()).orElse(null);
+    private void apply(MemberRecord update, @Nullable UUID from, boolean shouldGossip) {
+        List<MemberRecord> conflicts = table.findConflicts(update);
+        MemberRecord known = table.findByProcess(update.process()).orElse(null);
         if (!table.merge(update, clock.wall())) {
             return;
         }
         changed = true;
         detector.endSuspicion(update.process());
-        boolean wasAlive = known != null && known.lives();
+        boolean wasAlive = known != null && known.isLive();
         boolean wasSuspect = suspicions.remove(update.process()) != null;
         boolean isRefutation = wasSuspect || known != null && !wasAlive;
-        if (wasSuspect && update.lives()) {
+        if (wasSuspect && update.isLive()) {
             log.debug("suspect member refuted failure report: node={}", update.name());
         }
         if (known == null || known.state() != update.state()) {
@@ -688,7 +696,7 @@ class MembershipProtocol {
                     update.incarnation(),
                     update.version());
         }
-        if (known != null && wasAlive != update.lives()) {
+        if (known != null && wasAlive != update.isLive()) {
             boolean hasFailed = update.state() == State.FAILED;
             String departure = hasFailed ? "failed" : "left";
             node.log(
@@ -699,10 +707,10 @@ class MembershipProtocol {
                     update.address(),
                     update.port());
         }
-        if (isNews) {
-            dissemination.add(update, from, update.state() == State.ALIVE && !isRefutation);
+        if (shouldGossip) {
+            dissemination.enqueue(update, from, update.state() == State.ALIVE && !isRefutation);
         }
-        for (MemberRecord earlier : past) {
+        for (MemberRecord earlier : conflicts) {
             if (update.replaces(earlier)) {
                 confirm(
                         earlier.process(),
@@ -717,27 +725,29 @@ class MembershipProtocol {
      * Handles a gossiped record of this process, or of another process with this node's name or ID.
      */
     private void onUpdateOfSelf(MemberRecord update) {
-        if (update.process().equals(node.id()) || isOwnPast(update) || !update.lives()) {
-            if (node.refutes(update)) {
+        if (update.process().equals(node.id())
+                || isPreviousLocalProcess(update)
+                || !update.isLive()) {
+            if (node.prepareRefutation(update)) {
                 log.debug(
                         "refuting record about this node: state={} incarnation={} version={}",
                         update.state(),
                         update.incarnation(),
                         update.version());
                 announce();
-                onAbsence();
+                resetSuspicions();
             }
         } else {
             // The sender may not know yet that the other process has exited, so contact that
             // process directly.
-            dissemination.greet(update);
+            dissemination.requestTable(update);
             MemberRecord older = node.olderRival;
             boolean hasYielded = older != null && older.process().equals(update.process());
-            if (!node.isStarting() && !hasYielded && node.refutes(update)) {
+            if (!node.isStarting() && !hasYielded && node.prepareRefutation(update)) {
                 announce();
             }
-            nameConflict.doubted(time());
-            claimSoon(update);
+            nameConflict.onConflictReported(time());
+            scheduleClaim(update);
         }
     }
 
@@ -747,35 +757,36 @@ class MembershipProtocol {
      * with the longer uptime keeps the name.
      */
     private void onNameConflict(MemberRecord record, long upMillis) {
-        if (isOwnPast(record)) {
+        if (isPreviousLocalProcess(record)) {
             return;
         }
         if (upMillis < clock.upMillis()) {
-            dissemination.tell(record, List.of());
-            if (node.refutes(record)) {
+            dissemination.send(record, List.of());
+            if (node.prepareRefutation(record)) {
                 announce();
             }
             return;
         }
         node.olderRival = record;
-        if (nameConflict.claimed(time())) {
-            node.act(new ProtocolAction.GiveUp(record.refusal()));
+        if (nameConflict.onClaim(time())) {
+            node.emit(new ProtocolAction.GiveUp(record.nameConflictMessage()));
         } else if (nameConflict.isAccepted()) {
             String line =
                     "node name conflict; this agent keeps running but is not visible to "
                             + "other members: ";
-            node.act(new ProtocolAction.Log(Level.ERROR, line + record.refusal()));
+            node.emit(new ProtocolAction.Log(Level.ERROR, line + record.nameConflictMessage()));
         }
-        claimSoon(record);
+        scheduleClaim(record);
     }
 
-    private boolean isOwnPast(MemberRecord record) {
+    private boolean isPreviousLocalProcess(MemberRecord record) {
         return record.sharesAddress(node.record());
     }
 
-    private void claimSoon(MemberRecord holder) {
-        long interval = nameConflict.isAccepted() ? LATE_CLAIM_INTERVAL : CLAIM_INTERVAL;
-        rival = holder;
+    private void scheduleClaim(MemberRecord holder) {
+        long interval =
+                nameConflict.isAccepted() ? ACCEPTED_CLAIM_INTERVAL_MILLIS : CLAIM_INTERVAL_MILLIS;
+        conflictingMember = holder;
         nextClaim = Math.min(nextClaim, clock.now() + interval);
     }
 
@@ -784,8 +795,8 @@ class MembershipProtocol {
      */
     private void claimName() {
         nextClaim = ProbeTarget.NEVER;
-        if (rival != null) {
-            dissemination.greet(rival);
+        if (conflictingMember != null) {
+            dissemination.requestTable(conflictingMember);
         }
     }
 }

@@ -16,28 +16,28 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
  * <p>All times are in milliseconds. This class is thread-safe.
  */
 final class NameConflictResolver {
-    private static final long WELCOME = 1_000;
+    private static final long MEMBER_LIST_TIMEOUT_MILLIS = 1_000;
 
     /**
      * The time without a new report or claim after which a conflict is over. An active conflict is
      * repeated every 500 ms.
      */
-    private static final long QUIET = 2_500;
+    private static final long QUIET_PERIOD_MILLIS = 2_500;
 
     /**
      * How long claims must continue before this node gives up. A silent process is detected as
      * failed in less time.
      */
-    private static final long DISPUTE = 8_000;
+    private static final long CONFLICT_TIMEOUT_MILLIS = 8_000;
 
     @GuardedBy("this")
-    private final Dispute doubts = new Dispute();
+    private final Dispute reports = new Dispute();
 
     @GuardedBy("this")
     private final Dispute claims = new Dispute();
 
     @GuardedBy("this")
-    private boolean welcomed;
+    private boolean receivedMembers;
 
     @GuardedBy("this")
     private long metOthersAt;
@@ -56,36 +56,37 @@ final class NameConflictResolver {
         private long last = NEVER;
 
         void add(long now) {
-            if (!isOpen(now)) {
+            if (!isActive(now)) {
                 since = now;
             }
             last = now;
         }
 
-        boolean isOpen(long now) {
-            return now - last <= QUIET;
+        boolean isActive(long now) {
+            return now - last <= QUIET_PERIOD_MILLIS;
         }
 
-        boolean isLong(long now) {
-            return now - since > DISPUTE;
+        boolean hasTimedOut(long now) {
+            return now - since > CONFLICT_TIMEOUT_MILLIS;
         }
     }
 
     /** Records that another member has sent member records to this node. */
-    synchronized void welcome() {
-        welcomed = true;
+    synchronized void onMembersReceived() {
+        receivedMembers = true;
     }
 
     /**
      * Records that this node currently has neighbors. A node counts as accepted once enough time
      * has passed since it first had any, provided that no claim is active.
      */
-    synchronized void metOthers(long now) {
+    synchronized void onNeighborsPresent(long now) {
         if (!metOthers) {
             metOthers = true;
             metOthersAt = now;
         }
-        if (now - metOthersAt > DISPUTE + QUIET && !claims.isOpen(now)) {
+        if (now - metOthersAt > CONFLICT_TIMEOUT_MILLIS + QUIET_PERIOD_MILLIS
+                && !claims.isActive(now)) {
             accepted = true;
         }
     }
@@ -110,16 +111,16 @@ final class NameConflictResolver {
      * Records a report that another process has this node's name or ID. Startup waits for that
      * process to respond.
      */
-    synchronized void doubted(long now) {
-        doubts.add(now);
-        welcomed = true;
+    synchronized void onConflictReported(long now) {
+        reports.add(now);
+        receivedMembers = true;
     }
 
     /**
      * Discards the reports, because no process is listening at the address of the reported holder.
      */
-    synchronized void rivalIsDown() {
-        doubts.last = Dispute.NEVER;
+    synchronized void onHolderDown() {
+        reports.last = Dispute.NEVER;
     }
 
     /**
@@ -127,10 +128,10 @@ final class NameConflictResolver {
      *
      * @return whether this node must give up
      */
-    synchronized boolean claimed(long now) {
+    synchronized boolean onClaim(long now) {
         claims.add(now);
-        welcomed = true;
-        return !accepted && claims.isLong(now);
+        receivedMembers = true;
+        return !accepted && claims.hasTimedOut(now);
     }
 
     /**
@@ -140,14 +141,16 @@ final class NameConflictResolver {
      *     second for their records
      * @param since the time at which this node started to wait
      */
-    synchronized boolean passes(long now, boolean others, long since) {
-        boolean greeted = !others || welcomed || now - since >= WELCOME;
-        boolean disputed = claims.isOpen(now) || (doubts.isOpen(now) && !doubts.isLong(now));
-        if (!greeted || disputed) {
+    synchronized boolean canProceed(long now, boolean expectsOthers, long since) {
+        boolean doneWaiting =
+                !expectsOthers || receivedMembers || now - since >= MEMBER_LIST_TIMEOUT_MILLIS;
+        boolean disputed =
+                claims.isActive(now) || (reports.isActive(now) && !reports.hasTimedOut(now));
+        if (!doneWaiting || disputed) {
             return false;
         }
 
-        metOthers |= others;
+        metOthers |= expectsOthers;
         return true;
     }
 }

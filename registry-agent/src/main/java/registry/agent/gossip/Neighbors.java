@@ -22,9 +22,9 @@ import java.util.UUID;
  * @param successors the neighbors to which updates are forwarded: the next member in each ring, or
  *     all neighbors in a small cluster
  */
-record Neighbors(Map<UUID, MemberRecord> all, Set<UUID> next) {
+record Neighbors(Map<UUID, MemberRecord> all, Set<UUID> successors) {
     /** The largest cluster size at which all members monitor each other. */
-    static final int ALL = 8;
+    static final int MAX_FULL_MESH_SIZE = 8;
 
     private static final int RINGS = 3;
 
@@ -36,38 +36,38 @@ record Neighbors(Map<UUID, MemberRecord> all, Set<UUID> next) {
     static Neighbors of(UUID process, Collection<MemberRecord> members) {
         List<MemberRecord> others = new ArrayList<>(members.size());
         for (MemberRecord member : members) {
-            if (member.lives() && !member.process().equals(process)) {
+            if (member.isLive() && !member.process().equals(process)) {
                 others.add(member);
             }
         }
         Map<UUID, MemberRecord> chosen = new LinkedHashMap<>();
-        if (others.size() < ALL) {
+        if (others.size() < MAX_FULL_MESH_SIZE) {
             others.forEach(other -> chosen.put(other.process(), other));
             return new Neighbors(chosen, chosen.keySet());
         }
-        Set<UUID> next = new HashSet<>();
+        Set<UUID> successors = new HashSet<>();
         for (int ring = 1; ring <= RINGS; ring++) {
-            int number = ring;
-            long own = place(process, ring);
-            Comparator<MemberRecord> byWay =
+            int ringNumber = ring;
+            long origin = position(process, ring);
+            Comparator<MemberRecord> byDistance =
                     (one, other) ->
                             Long.compareUnsigned(
-                                    place(one.process(), number) - own,
-                                    place(other.process(), number) - own);
-            MemberRecord before = Collections.max(others, byWay);
-            MemberRecord after = Collections.min(others, byWay);
+                                    position(one.process(), ringNumber) - origin,
+                                    position(other.process(), ringNumber) - origin);
+            MemberRecord before = Collections.max(others, byDistance);
+            MemberRecord after = Collections.min(others, byDistance);
             chosen.put(before.process(), before);
             chosen.put(after.process(), after);
-            next.add(after.process());
+            successors.add(after.process());
         }
-        return new Neighbors(chosen, next);
+        return new Neighbors(chosen, successors);
     }
 
     /**
      * Returns the position of a process in a ring, using the MurmurHash3 finalizer as the hash
      * function.
      */
-    private static long place(UUID process, int ring) {
+    private static long position(UUID process, int ring) {
         long mixed = process.getLeastSignificantBits() + ring * process.getMostSignificantBits();
         mixed = (mixed ^ mixed >>> 33) * 0xff51afd7ed558ccdL;
         mixed = (mixed ^ mixed >>> 33) * 0xc4ceb9fe1a85ec53L;

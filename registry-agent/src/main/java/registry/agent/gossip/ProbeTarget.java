@@ -13,16 +13,16 @@ final class ProbeTarget {
     final UUID id;
     final String nodeId;
     final String name;
-    final InetSocketAddress at;
+    final InetSocketAddress address;
 
     /**
      * Whether the process is monitored continuously. Any other process is monitored only until it
      * responds.
      */
-    boolean isNeighbour;
+    boolean isNeighbor;
 
     /** Whether the process is a neighbor to which updates are forwarded. */
-    boolean isNext;
+    boolean isSuccessor;
 
     /** The arrival time of the last message from the process, or the time when monitoring began. */
     long aliveAt;
@@ -48,24 +48,24 @@ final class ProbeTarget {
      * Whether a refused connection means that the process has exited permanently and is not
      * restarting.
      */
-    boolean endsWhenRefused;
+    boolean failsWhenRefused;
 
-    boolean hasEnded;
+    boolean hasExited;
 
     boolean isDisconnected;
 
     boolean isProbed;
     long nextProbe;
-    int probes;
+    int probeRound;
 
     /** The time when a connection to the process was last refused. */
     long refusedAt = Long.MIN_VALUE / 2;
 
-    ProbeTarget(MemberRecord record, InetSocketAddress at, long now) {
+    ProbeTarget(MemberRecord record, InetSocketAddress address, long now) {
         this.id = record.process();
         this.nodeId = record.id();
         this.name = record.name();
-        this.at = at;
+        this.address = address;
         aliveAt = now;
         heartbeatAt = now;
     }

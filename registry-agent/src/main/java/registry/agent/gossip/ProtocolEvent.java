@@ -32,10 +32,10 @@ sealed interface ProtocolEvent {
     record Message(UUID from, GossipMessage message) implements ProtocolEvent {}
 
     /** The loss of the TCP connection to a gossip address. */
-    record ConnectionLost(InetSocketAddress at) implements ProtocolEvent {}
+    record ConnectionLost(InetSocketAddress address) implements ProtocolEvent {}
 
     /** A refused attempt to connect to a gossip address. */
-    record Refused(InetSocketAddress at) implements ProtocolEvent {}
+    record Refused(InetSocketAddress address) implements ProtocolEvent {}
 
     /** A request to broadcast a user event or a keyring operation to all members. */
     record Broadcast(GossipMessage message) implements ProtocolEvent {}

@@ -58,7 +58,7 @@ final class RetryJoin {
     }
 
     /** The JSON content of the member file. */
-    record Memory(long incarnation, Map<String, String> members) {}
+    record MemberFile(long incarnation, Map<String, String> members) {}
 
     /**
      * Loads the member file and chooses the incarnation of this process.
@@ -80,23 +80,23 @@ final class RetryJoin {
         this.port = port;
         this.file = file;
         this.isSelf = isSelf;
-        Memory memory = read(file);
-        remembered = memory.members();
-        incarnation = Math.max(System.currentTimeMillis(), memory.incarnation() + 1);
+        MemberFile saved = read(file);
+        remembered = saved.members();
+        incarnation = Math.max(System.currentTimeMillis(), saved.incarnation() + 1);
     }
 
-    private static Memory read(@Nullable Path file) {
+    private static MemberFile read(@Nullable Path file) {
         if (file == null || !Files.exists(file)) {
-            return new Memory(0, Map.of());
+            return new MemberFile(0, Map.of());
         }
         try {
-            return Json.read(Files.readAllBytes(file), Memory.class);
+            return Json.read(Files.readAllBytes(file), MemberFile.class);
         } catch (IOException | UncheckedIOException e) {
             LOG.warn(
                     "failed to read last known members: file={} error=\"{}\"",
                     file,
                     DurableFiles.reason(e));
-            return new Memory(0, Map.of());
+            return new MemberFile(0, Map.of());
         }
     }
 
@@ -117,13 +117,14 @@ final class RetryJoin {
      * names always count, because they may resolve to more addresses later.
      */
     boolean hasOthers() {
-        return !remembered.isEmpty() || !names().stream().allMatch(this::isOwnAddress);
+        return !remembered.isEmpty() || !names().stream().allMatch(this::isLocalAddress);
     }
 
-    private boolean isOwnAddress(String name) {
+    private boolean isLocalAddress(String name) {
         try {
-            HostPort at = HostPort.parse(name, port);
-            return isSelf.test(new InetSocketAddress(InetAddress.ofLiteral(at.host()), at.port()));
+            HostPort hostPort = HostPort.parse(name, port);
+            return isSelf.test(
+                    new InetSocketAddress(InetAddress.ofLiteral(hostPort.host()), hostPort.port()));
         } catch (IOException | IllegalArgumentException e) {
             return false;
         }
@@ -175,7 +176,7 @@ final class RetryJoin {
     boolean remember(Collection<MemberRecord> members) {
         Map<String, String> next = new TreeMap<>();
         for (MemberRecord member : members) {
-            if (!isSelf.test(Objects.requireNonNull(member.at()))) {
+            if (!isSelf.test(Objects.requireNonNull(member.socketAddress()))) {
                 next.put(IpAddresses.withPort(member.address(), member.port()), member.id());
             }
         }
@@ -191,7 +192,7 @@ final class RetryJoin {
         }
         try {
             synchronized (fileLock) {
-                DurableFiles.replace(file, Json.write(new Memory(incarnation, remembered)));
+                DurableFiles.replace(file, Json.write(new MemberFile(incarnation, remembered)));
             }
         } catch (IOException e) {
             LOG.warn(
@@ -208,17 +209,17 @@ final class RetryJoin {
      *     invalid
      */
     List<InetSocketAddress> resolve(String name) throws UnknownHostException {
-        HostPort at;
+        HostPort hostPort;
         try {
-            at = HostPort.parse(name, port);
+            hostPort = HostPort.parse(name, port);
         } catch (IOException e) {
             throw new UnknownHostException(name);
         }
-        if (at.port() == 0) {
+        if (hostPort.port() == 0) {
             throw new UnknownHostException(name);
         }
-        return Arrays.stream(resolver.resolve(at.host()))
-                .map(ip -> new InetSocketAddress(ip, at.port()))
+        return Arrays.stream(resolver.resolve(hostPort.host()))
+                .map(ip -> new InetSocketAddress(ip, hostPort.port()))
                 .toList();
     }
 }

@@ -21,7 +21,7 @@ public record UserEvent(
         int version,
         long lTime) {
 
-    UserEvent at(long time) {
+    UserEvent withLTime(long time) {
         return new UserEvent(
                 id, name, payload, nodeFilter, serviceFilter, tagFilter, version, time);
     }

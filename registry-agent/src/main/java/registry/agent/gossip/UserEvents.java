@@ -14,44 +14,44 @@ import java.util.function.Predicate;
  */
 public final class UserEvents {
     /** The buffer size, which matches Consul's. */
-    static final int KEPT = 256;
+    static final int MAX_EVENTS = 256;
 
     @GuardedBy("this")
     private final Deque<UserEvent> events = new ArrayDeque<>();
 
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
-    private volatile Predicate<UserEvent> meant = event -> true;
+    private volatile Predicate<UserEvent> filter = event -> true;
 
     @GuardedBy("this")
-    private long time = 1;
+    private long lamportTime = 1;
 
     /**
      * Sets the filter for future events. Events that do not match are not stored. By default, all
      * events are stored.
      */
-    public void keepOnly(Predicate<UserEvent> wanted) {
-        meant = wanted;
+    public void setFilter(Predicate<UserEvent> newFilter) {
+        filter = newFilter;
     }
 
     /**
      * Increments the Lamport clock and returns a time greater than that of every event seen so far.
      */
     synchronized long nextTime() {
-        return ++time;
+        return ++lamportTime;
     }
 
     public void add(UserEvent event) {
-        boolean wanted = meant.test(event);
+        boolean matches = filter.test(event);
         synchronized (this) {
             if (events.stream().anyMatch(known -> known.id().equals(event.id()))) {
                 return;
             }
-            time = Math.max(time, event.lTime());
-            if (!wanted) {
+            lamportTime = Math.max(lamportTime, event.lTime());
+            if (!matches) {
                 return;
             }
             events.addLast(event);
-            if (events.size() > KEPT) {
+            if (events.size() > MAX_EVENTS) {
                 events.removeFirst();
             }
         }

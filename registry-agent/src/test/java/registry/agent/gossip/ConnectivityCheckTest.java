@@ -17,7 +17,7 @@ import registry.rpc.membership.MembershipView.ProbeResult;
 @Execution(ExecutionMode.CONCURRENT)
 class ConnectivityCheckTest {
     private static String diagnose(GossipMembership node, GossipMembership silentNeighbor) {
-        node.connectivity().setSilentNeighbor(silentNeighbor.ownRecord());
+        node.connectivity().setSilentNeighbor(silentNeighbor.localRecord());
         return node.connectivity().diagnose().orElseThrow();
     }
 

@@ -86,7 +86,7 @@ class ForgedRecordsTest {
             simulation.runUntil(time);
             for (Simulation.Machine observer : simulation.machines.values()) {
                 MemberRecord seen = observer.process.table.find("n1").orElseThrow();
-                if (!seen.lives()
+                if (!seen.isLive()
                         || !seen.isSameNode(real)
                         || seen.rpcPort() != real.rpcPort()
                         || !seen.server()) {
@@ -127,7 +127,7 @@ class ForgedRecordsTest {
                 new ProtocolEvent.Message(
                         new UUID(6, 6), GossipMessage.of(null, 0, List.of(left, restart))));
 
-        assertThat(observer.table.find("n1").orElseThrow().lives()).isTrue();
+        assertThat(observer.table.find("n1").orElseThrow().isLive()).isTrue();
         simulation.runUntil(END_MILLIS);
         assertThat(observer.table.find("n1").orElseThrow().hasSameIdentity(real)).isTrue();
     }

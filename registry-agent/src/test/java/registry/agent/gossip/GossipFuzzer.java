@@ -33,7 +33,7 @@ public final class GossipFuzzer {
         cipher = new DatagramCipher(keyring);
 
         MemberRecord third = TestRecords.member("n3", "::1", 3);
-        List<MemberRecord> records = List.of(third, SELF.in(MembershipView.State.FAILED, 5));
+        List<MemberRecord> records = List.of(third, SELF.withState(MembershipView.State.FAILED, 5));
         var event =
                 new UserEvent(new UUID(1, 1).toString(), "deploy", new byte[1], "", "", "", 1, 1);
         byte[] datagram =
@@ -42,8 +42,8 @@ public final class GossipFuzzer {
                                 PEER.process(),
                                 SELF.process(),
                                 third.process(),
-                                third.at())
-                        .bytes();
+                                third.socketAddress())
+                        .encode();
         List<byte[]> seeds =
                 List.of(
                         datagram,
@@ -53,12 +53,12 @@ public final class GossipFuzzer {
                         Json.write(
                                 GossipMessage.comparison(
                                         PEER, 2, new GossipMessage.Comparison(0, 1), records)),
-                        Json.write(GossipMessage.event(event).by(PEER, 2)),
+                        Json.write(GossipMessage.event(event).withOriginator(PEER, 2)),
                         Json.write(
-                                GossipMessage.ask(
-                                                new GossipMessage.KeyringAsk(
+                                GossipMessage.keyringRequest(
+                                                new GossipMessage.KeyringRequest(
                                                         "1", KeyringOp.LIST, ""))
-                                        .by(PEER, 2)));
+                                        .withOriginator(PEER, 2)));
         for (int i = 0; i < seeds.size(); i++) {
             Files.write(Path.of(System.getProperty("registry.corpus"), "seed" + i), seeds.get(i));
         }
@@ -84,9 +84,9 @@ public final class GossipFuzzer {
     /** Returns null for input that the transport drops. */
     private static ProtocolEvent decode(byte[] bytes) {
         byte[] plain = cipher.open(bytes, bytes.length);
-        Datagram datagram = plain == null ? null : Datagram.read(plain, plain.length);
+        Datagram datagram = plain == null ? null : Datagram.decode(plain, plain.length);
         if (datagram != null) {
-            return new ProtocolEvent.Packet(datagram, PEER.at());
+            return new ProtocolEvent.Packet(datagram, PEER.socketAddress());
         }
         try {
             return GossipEventLoop.decode(PEER.process(), new BytesMessage(null, bytes));
@@ -99,7 +99,7 @@ public final class GossipFuzzer {
         for (ProtocolAction output : outputs) {
             switch (output) {
                 case ProtocolAction.SendMessage tell -> Json.write(tell.message());
-                case ProtocolAction.Send send -> send.datagram().bytes();
+                case ProtocolAction.Send send -> send.datagram().encode();
                 default -> {}
             }
         }

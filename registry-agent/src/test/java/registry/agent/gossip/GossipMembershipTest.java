@@ -95,10 +95,11 @@ class GossipMembershipTest {
             awaitAll(List.of(n1, n2, n3), 3);
             var seen = new CopyOnWriteArrayList<Integer>();
             n1.onChange(() -> seen.add(statusOf(n1, "n3")));
-            long version = n3.ownRecord().version();
-            MemberRecord rumour = n3.ownRecord().in(State.FAILED, System.currentTimeMillis());
+            long version = n3.localRecord().version();
+            MemberRecord rumour =
+                    n3.localRecord().withState(State.FAILED, System.currentTimeMillis());
             n2.protocol()
-                    .tell(
+                    .sendMessage(
                             List.of(new InetSocketAddress(LOOPBACK, first)),
                             GossipMessage.of(null, 0, List.of(rumour)));
             // It hears of it and says that it is alive, with a new version of its record.
@@ -118,12 +119,12 @@ class GossipMembershipTest {
             awaitAll(List.of(n1, n2), 2);
             var seen = new CopyOnWriteArrayList<Integer>();
             n1.onChange(() -> seen.add(statusOf(n1, "n2")));
-            UUID before = n2.ownRecord().process();
+            UUID before = n2.localRecord().process();
             kill(n2);
             try (var again = start(node("n2", second, first))) {
                 await().atMost(10, TimeUnit.SECONDS)
                         .untilAsserted(() -> {
-                            assertThat(n1.table().ofProcess(before)).isEmpty();
+                            assertThat(n1.table().findByProcess(before)).isEmpty();
                             assertThat(statusOf(again, "n1")).isEqualTo(Member.ALIVE);
                         });
                 assertThat(seen).containsOnly(Member.ALIVE);
@@ -221,7 +222,8 @@ class GossipMembershipTest {
             var id = (org.jgroups.util.UUID) n1.protocol().addr();
             var n1Process = new UUID(id.getMostSignificantBits(), id.getLeastSignificantBits());
             byte[] ping =
-                    new Datagram(Kind.PING, UUID.randomUUID(), n1Process, n1Process, asker).bytes();
+                    new Datagram(Kind.PING, UUID.randomUUID(), n1Process, n1Process, asker)
+                            .encode();
             var answer = new DatagramPacket(new byte[100], 100);
             socket.setSoTimeout(100);
             await("it still answers, seed " + seed)
@@ -231,7 +233,7 @@ class GossipMembershipTest {
                         socket.receive(answer);
                         return true;
                     });
-            assertThat(Datagram.read(answer.getData(), answer.getLength()).kind())
+            assertThat(Datagram.decode(answer.getData(), answer.getLength()).kind())
                     .isEqualTo(Kind.ACK);
             awaitAll(List.of(n1, n2), 2);
         }

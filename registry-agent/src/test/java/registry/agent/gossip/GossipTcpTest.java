@@ -81,7 +81,7 @@ class GossipTcpTest {
     void aMessageThatDoesNotEndEndsItsConnection() throws Exception {
         var at = new InetSocketAddress(LOOPBACK, freePort());
         try (var watcher = open(at, new CompletableFuture<>())) {
-            tcp(watcher).messageMillis = 100;
+            tcp(watcher).readTimeoutMillis = 100;
             for (int length : new int[] {100, 100_000}) {
                 try (var slow = new Socket(at.getAddress(), at.getPort())) {
                     slow.setSoTimeout(30_000);

@@ -52,7 +52,7 @@ class IdentityProbeTest {
         Keyring keyring = keyring(encrypted);
         try (var n1 = start(node("n1", port).with(keyring))) {
             n1.publish(new TreeMap<>(Map.of(MembershipView.CLUSTER_ID, "ours")));
-            await().until(() -> n1.ownRecord().peer().clusterId().equals("ours"));
+            await().until(() -> n1.localRecord().peer().clusterId().equals("ours"));
             awaitResult(port, keyring, ProbeResult.RUNNING);
 
             assertThat(

@@ -76,7 +76,7 @@ class JoinRulesTest {
         Path memory = directory.resolve("members.json");
         Files.write(
                 memory,
-                Json.write(new RetryJoin.Memory(1, Map.of("127.0.0.1:" + reused, "id-n2"))));
+                Json.write(new RetryJoin.MemberFile(1, Map.of("127.0.0.1:" + reused, "id-n2"))));
         try (var unrelated = start(node("n3", reused));
                 var n1 = start(node("n1", freePort()).remembering(memory))) {
             await().during(SEVERAL_RECONNECTS)
@@ -137,7 +137,7 @@ class JoinRulesTest {
             for (int i = 0; i < 3_000; i++) {
                 MemberRecord departed = TestRecords.member("runner-" + i, "127.0.0.1", 1);
                 departed.tags().putAll(Map.of("dc", "dc1", "padding", "x".repeat(300)));
-                n1.table().merge(departed.in(State.LEFT, System.currentTimeMillis()), 0);
+                n1.table().merge(departed.withState(State.LEFT, System.currentTimeMillis()), 0);
             }
             try (var n2 = start(node("n2", freePort(), port))) {
                 await().atMost(TIMEOUT).until(() -> n2.members().size() == 3_002);

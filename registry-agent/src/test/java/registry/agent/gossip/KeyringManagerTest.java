@@ -6,8 +6,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
-import registry.agent.gossip.GossipMessage.KeyringAnswer;
-import registry.agent.gossip.GossipMessage.KeyringAsk;
+import registry.agent.gossip.GossipMessage.KeyringRequest;
+import registry.agent.gossip.GossipMessage.KeyringResponse;
 import registry.rpc.encryption.Keyring;
 
 class KeyringManagerTest {
@@ -21,7 +21,7 @@ class KeyringManagerTest {
                         Keyring.of(
                                 new Keyring.Config(KEY, true, true, false, true, List.of()), null),
                         "a")) {
-            List<KeyringAsk> asked = new ArrayList<>();
+            List<KeyringRequest> asked = new ArrayList<>();
             KeyringReport report =
                     rounds.run(
                             KeyringOp.LIST,
@@ -30,8 +30,9 @@ class KeyringManagerTest {
                             ask -> {
                                 asked.add(ask);
                                 if (asked.size() > 1) {
-                                    rounds.onAnswer(
-                                            new KeyringAnswer(ask.round(), "b", "", List.of(KEY)));
+                                    rounds.onResponse(
+                                            new KeyringResponse(
+                                                    ask.round(), "b", "", List.of(KEY)));
                                 }
                             });
             assertThat(report.errors()).isEmpty();

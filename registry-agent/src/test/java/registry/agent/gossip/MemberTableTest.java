@@ -65,7 +65,7 @@ class MemberTableTest {
         MemberRecord live = TestRecords.member("live", "10.0.0.1", 8301);
         large.merge(live, 0);
         for (int i = 0; i < 400; i++) {
-            large.merge(padded("left-" + i).in(State.LEFT, i), 0);
+            large.merge(padded("left-" + i).withState(State.LEFT, i), 0);
         }
         assertThat(large.find("left-0")).isEmpty();
         assertThat(large.find("left-399")).isPresent();
@@ -75,11 +75,11 @@ class MemberTableTest {
         }
         assertThat(large.find("left-399")).isEmpty();
         assertThat(large.find("invented-399")).isEmpty();
-        assertThat(large.merge(live.in(State.FAILED, 1).ended(), 1))
+        assertThat(large.merge(live.withState(State.FAILED, 1).markExited(), 1))
                 .as("a failure is recorded in a full table")
                 .isTrue();
         assertThat(Json.write(GossipMessage.of(live, 0, large.all())).length)
-                .isLessThan(GossipTcp.MAX_BYTES);
+                .isLessThan(GossipTcp.MAX_MESSAGE_BYTES);
     }
 
     private static MemberRecord padded(String name) {

@@ -88,7 +88,7 @@ class MembershipProtocolTest {
             for (ProtocolAction output :
                     protocol.step(10 * i, new ProtocolEvent.Message(other.process(), report))) {
                 if (output instanceof ProtocolAction.SendMessage(var to, GossipMessage answer)
-                        && to.contains(other.at())
+                        && to.contains(other.socketAddress())
                         && answer.self() != null) {
                     versions.add(answer.self().version());
                 }
@@ -113,11 +113,11 @@ class MembershipProtocolTest {
         MembershipProtocol protocol = protocol(self);
         UUID from = watched.iterator().next();
         protocol.step(1, new ProtocolEvent.Message(from, GossipMessage.of(null, 0, others)));
-        var failure = GossipMessage.of(null, 0, List.of(suspect.in(said, 0)));
+        var failure = GossipMessage.of(null, 0, List.of(suspect.withState(said, 0)));
         assertThat(protocol.step(2, new ProtocolEvent.Message(from, failure)))
                 .anyMatch(output ->
                         output instanceof ProtocolAction.SendMessage(var to, var message)
-                                && to.contains(suspect.at()));
+                                && to.contains(suspect.socketAddress()));
         protocol.step(
                 300,
                 new ProtocolEvent.Message(from, GossipMessage.of(null, 0, List.of(refutation))));
@@ -135,13 +135,13 @@ class MembershipProtocolTest {
         protocol.step(
                 2,
                 new ProtocolEvent.Message(other.process(), GossipMessage.of(other, 2, List.of())));
-        protocol.step(10, new ProtocolEvent.ConnectionLost(other.at()));
+        protocol.step(10, new ProtocolEvent.ConnectionLost(other.socketAddress()));
         // What came before the end of the connection proves nothing.
         assertThat(protocol.step(11, new ProtocolEvent.Ping(other.process(), false))).isEmpty();
         assertThat(protocol.step(200, new ProtocolEvent.Ping(other.process(), false)))
                 .anyMatch(output ->
                         output instanceof ProtocolAction.SendMessage(var to, GossipMessage message)
-                                && to.contains(other.at())
+                                && to.contains(other.socketAddress())
                                 && message.self() != null);
         assertThat(protocol.step(201, new ProtocolEvent.Ping(other.process(), false))).isEmpty();
     }
@@ -153,7 +153,7 @@ class MembershipProtocolTest {
         MemberRecord self = member("n1", 8301);
         MemberRecord other = member("n2", 8302);
         UUID id = other.process();
-        var ack = new Datagram(Kind.ACK, id, self.process(), id, self.at());
+        var ack = new Datagram(Kind.ACK, id, self.process(), id, self.socketAddress());
         LocalNode node = node(self);
         MembershipProtocol protocol = protocol(node);
         protocol.step(2, new ProtocolEvent.Message(id, GossipMessage.of(other, 2, List.of())));
@@ -174,8 +174,9 @@ class MembershipProtocolTest {
         assertThat(reports.values()).containsExactly(new ProtocolAction.HeartbeatsMissing(other));
         assertThat(reports.keySet()).allMatch(time -> time > 15_000 && time < 25_000);
         var heartbeat =
-                new Datagram(Kind.HEARTBEAT, id, self.process(), self.process(), other.at());
-        protocol.step(40_000, new ProtocolEvent.Packet(heartbeat, other.at()));
+                new Datagram(
+                        Kind.HEARTBEAT, id, self.process(), self.process(), other.socketAddress());
+        protocol.step(40_000, new ProtocolEvent.Packet(heartbeat, other.socketAddress()));
         assertThat(protocol.step(41_000, new ProtocolEvent.Tick(41_000)))
                 .contains(new ProtocolAction.HeartbeatsMissing(null));
     }

@@ -20,19 +20,19 @@ class NameConflictResolverTest {
     /** Whether this node has to give up after each claim. */
     private List<Boolean> claims(int seconds) {
         var verdicts = new ArrayList<Boolean>();
-        everyHalfSecond(seconds, () -> verdicts.add(check.claimed(now)));
+        everyHalfSecond(seconds, () -> verdicts.add(check.onClaim(now)));
         return verdicts;
     }
 
     private boolean passes() {
-        return check.passes(now, true, 0);
+        return check.canProceed(now, true, 0);
     }
 
     @Test
     void whatOthersSayNeverStopsANode() {
-        everyHalfSecond(2, () -> check.doubted(now));
+        everyHalfSecond(2, () -> check.onConflictReported(now));
         assertThat(passes()).as("the other may answer yet").isFalse();
-        everyHalfSecond(3_600, () -> check.doubted(now));
+        everyHalfSecond(3_600, () -> check.onConflictReported(now));
         assertThat(passes()).as("it never did").isTrue();
     }
 
@@ -46,7 +46,7 @@ class NameConflictResolverTest {
     @Test
     void aProcessThatFallsSilentLosesItsName() {
         claims(5);
-        everyHalfSecond(2, () -> check.doubted(now));
+        everyHalfSecond(2, () -> check.onConflictReported(now));
         assertThat(passes()).isFalse();
         now += 3_000;
         assertThat(passes()).isTrue();
@@ -54,7 +54,7 @@ class NameConflictResolverTest {
 
     @Test
     void aNodeThatWasAcceptedGoesOn() {
-        check.welcome();
+        check.onMembersReceived();
         assertThat(passes()).isTrue();
         check.accept();
         assertThat(claims(100)).containsOnly(false);
@@ -63,7 +63,7 @@ class NameConflictResolverTest {
     /** Two clones that start together both pass the check, but a server stores only one of them. */
     @Test
     void nodeThatNoServerHasAcceptedGivesWay() {
-        check.welcome();
+        check.onMembersReceived();
         assertThat(passes()).isTrue();
         assertThat(claims(100)).contains(true);
     }
@@ -71,22 +71,22 @@ class NameConflictResolverTest {
     /** It began alone, as it may when the others answer too late. */
     @Test
     void aNodeThatMeetsOthersLaterIsAcceptedAfterAWhile() {
-        assertThat(check.passes(now, false, now)).isTrue();
+        assertThat(check.canProceed(now, false, now)).isTrue();
         assertThat(check.hasMetOthers()).isFalse();
-        check.metOthers(now);
+        check.onNeighborsPresent(now);
         assertThat(check.isAccepted()).isFalse();
-        everyHalfSecond(12, () -> check.metOthers(now));
+        everyHalfSecond(12, () -> check.onNeighborsPresent(now));
         assertThat(check.isAccepted()).isTrue();
     }
 
     @Test
     void aNodeThatMeetsTheHolderOfItsNameLaterGivesWay() {
-        assertThat(check.passes(now, false, now)).isTrue();
+        assertThat(check.canProceed(now, false, now)).isTrue();
         everyHalfSecond(
                 8,
                 () -> {
-                    check.metOthers(now);
-                    check.claimed(now);
+                    check.onNeighborsPresent(now);
+                    check.onClaim(now);
                 });
         assertThat(check.isAccepted()).isFalse();
         assertThat(claims(1)).contains(true);

@@ -467,7 +467,7 @@ final class Simulation {
     /** One that has only just started, or was never told of this process, can't remember it. */
     private List<Process> witnesses(Process process) {
         return reachable(process).stream()
-                .filter(other -> other.table.ofProcess(process.id).isPresent())
+                .filter(other -> other.table.findByProcess(process.id).isPresent())
                 .toList();
     }
 
@@ -578,7 +578,7 @@ final class Simulation {
     }
 
     private void awaitAcceptance(Process process) {
-        if (process.isAlive() && !process.check.passes(now, true, process.joined)) {
+        if (process.isAlive() && !process.check.canProceed(now, true, process.joined)) {
             in(50, () -> awaitAcceptance(process));
         } else if (process.isAlive()) {
             process.take(new ProtocolEvent.Started());

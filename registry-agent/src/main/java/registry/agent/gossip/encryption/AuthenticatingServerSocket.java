@@ -16,8 +16,8 @@ import java.util.concurrent.locks.LockSupport;
  * separate virtual thread, so that a silent client cannot block other members.
  */
 final class AuthenticatingServerSocket extends ServerSocket {
-    private static final long PAUSE_NANOS = 100_000_000;
-    private static final Duration END = Duration.ofSeconds(1);
+    private static final long ACCEPT_RETRY_DELAY_NANOS = 100_000_000;
+    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(1);
 
     private final GossipSockets sockets;
     private final Thread acceptor =
@@ -57,11 +57,11 @@ final class AuthenticatingServerSocket extends ServerSocket {
             try {
                 implAccept(socket);
             } catch (IOException e) {
-                LockSupport.parkNanos(PAUSE_NANOS);
+                LockSupport.parkNanos(ACCEPT_RETRY_DELAY_NANOS);
                 continue;
             }
             if (!sockets.incoming.take(socket.getInetAddress(), socket)) {
-                socket.end();
+                socket.closeQuietly();
                 continue;
             }
             Thread.startVirtualThread(() -> {
@@ -78,7 +78,8 @@ final class AuthenticatingServerSocket extends ServerSocket {
         super.close();
         admitted.add(Optional.empty());
         try {
-            acceptor.join(END); // The port is released only after the acceptor has returned.
+            acceptor.join(
+                    CLOSE_TIMEOUT); // The port is released only after the acceptor has returned.
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

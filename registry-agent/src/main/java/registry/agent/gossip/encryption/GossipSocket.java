@@ -31,16 +31,16 @@ final class GossipSocket extends Socket {
     /** The magic bytes with which the JGroups TCP transport starts a connection. */
     private static final byte[] COOKIE = "bela".getBytes(StandardCharsets.US_ASCII);
 
-    private static final int MAX_ADDRESS = 64;
-    private static final int BUFFER = 8 << 10;
+    private static final int MAX_ADDRESS_BYTES = 64;
+    private static final int BUFFER_BYTES = 8 << 10;
 
     /** The maximum amount of unsent data. The connection is closed if this limit is exceeded. */
-    private static final int MAX_QUEUED = 8 << 20;
+    private static final int MAX_QUEUED_BYTES = 8 << 20;
 
-    private static final byte[] END = {};
+    private static final byte[] END_OF_STREAM = {};
 
     private final GossipSockets sockets;
-    private final Outgoing outgoing = new Outgoing();
+    private final QueuedOutputStream outgoing = new QueuedOutputStream();
 
     /** The established session, or null until the handshake has finished. */
     private volatile @Nullable Session session;
@@ -49,40 +49,40 @@ final class GossipSocket extends Socket {
         this.sockets = sockets;
     }
 
-    boolean isSealedWith(GossipKey key) {
-        Session open = session;
-        return open != null && key.equals(open.key());
+    boolean isEncryptedWith(GossipKey key) {
+        Session current = session;
+        return current != null && key.equals(current.key());
     }
 
     @Override
     public void connect(SocketAddress endpoint, int timeout) throws IOException {
         super.connect(endpoint, timeout);
-        GossipSockets.later(sockets.handshakeTimeout, this::giveUp);
-        Keyring ring = sockets.keyring();
+        GossipSockets.schedule(sockets.handshakeTimeout, this::closeIfHandshakePending);
+        Keyring keyring = sockets.keyring();
         try {
-            begin(
-                    ring.speaksPlain()
+            startSession(
+                    keyring.speaksPlain()
                             ? new Session(buffered(), super.getOutputStream(), null)
                             : Handshake.dial(
                                     Handshake.Context.GOSSIP,
-                                    List.of(ring.primary()),
+                                    List.of(keyring.primary()),
                                     buffered(),
                                     super.getOutputStream()));
         } catch (IOException e) {
-            sockets.logRefusal("gossip peer rejected connection", getInetAddress(), e);
-            end();
+            sockets.logRejection("gossip peer rejected connection", getInetAddress(), e);
+            closeQuietly();
             throw e;
         }
     }
 
     private InputStream buffered() throws IOException {
-        return new BufferedInputStream(super.getInputStream(), BUFFER);
+        return new BufferedInputStream(super.getInputStream(), BUFFER_BYTES);
     }
 
-    private void begin(Session begun) throws IOException {
-        session = begun;
-        Thread.startVirtualThread(() -> outgoing.sendTo(begun.out()));
-        GossipKey key = begun.key();
+    private void startSession(Session newSession) throws IOException {
+        session = newSession;
+        Thread.startVirtualThread(() -> outgoing.sendTo(newSession.out()));
+        GossipKey key = newSession.key();
         if (key == null) {
             return;
         }
@@ -96,9 +96,9 @@ final class GossipSocket extends Socket {
         }
     }
 
-    private void giveUp() {
+    private void closeIfHandshakePending() {
         if (session == null) {
-            end();
+            closeQuietly();
         }
     }
 
@@ -110,16 +110,16 @@ final class GossipSocket extends Socket {
      *     was only a probe
      */
     boolean admit() {
-        GossipSockets.later(sockets.handshakeTimeout, this::giveUp);
+        GossipSockets.schedule(sockets.handshakeTimeout, this::closeIfHandshakePending);
         try {
             if (!sockets.keyring().admits(getInetAddress())) {
                 throw new HandshakeRejectedException(
                         "the peer's address is not in serf_lan_allowed_cidrs");
             }
-            Session admitted = answer();
+            Session admitted = acceptHandshake();
             IdentityProbe.Request probed =
                     admitted == null ? null : IdentityProbe.read(admitted.in());
-            if (admitted == null || (probed == null && !hasGreeted(admitted.in()))) {
+            if (admitted == null || (probed == null && !hasConnectionHeader(admitted.in()))) {
                 throw new IOException(
                         "the connection is a reachability probe or does not use the gossip protocol");
             }
@@ -129,14 +129,14 @@ final class GossipSocket extends Socket {
             }
             if (probed != null) {
                 IdentityProbe.respond(admitted, sockets.probeResponder.respondTo(probed));
-                end();
+                closeQuietly();
                 return false;
             }
-            begin(admitted);
+            startSession(admitted);
             return !isClosed();
         } catch (IOException e) {
-            sockets.logRefusal("rejected gossip connection", getInetAddress(), e);
-            end();
+            sockets.logRejection("rejected gossip connection", getInetAddress(), e);
+            closeQuietly();
             return false;
         }
     }
@@ -145,7 +145,7 @@ final class GossipSocket extends Socket {
      * Runs the server side of the handshake, or returns a plaintext session if the peer does not
      * start one. Returns null if the peer is only probing.
      */
-    private @Nullable Session answer() throws IOException {
+    private @Nullable Session acceptHandshake() throws IOException {
         InputStream in = buffered();
         in.mark(COOKIE.length);
         if (Arrays.equals(in.readNBytes(COOKIE.length), Handshake.MAGIC)) {
@@ -160,29 +160,29 @@ final class GossipSocket extends Socket {
      * Returns whether the stream starts with a JGroups connection header: cookie, version, address
      * length and address. A valid header is left unconsumed.
      */
-    private static boolean hasGreeted(InputStream ahead) throws IOException {
-        ahead.mark(COOKIE.length + 2 * Short.BYTES + MAX_ADDRESS);
-        var in = new DataInputStream(ahead);
+    private static boolean hasConnectionHeader(InputStream stream) throws IOException {
+        stream.mark(COOKIE.length + 2 * Short.BYTES + MAX_ADDRESS_BYTES);
+        var in = new DataInputStream(stream);
         if (!Arrays.equals(in.readNBytes(COOKIE.length), COOKIE)) {
             return false;
         }
         in.skipNBytes(Short.BYTES);
         int size = in.readUnsignedShort();
-        if (size > MAX_ADDRESS) {
+        if (size > MAX_ADDRESS_BYTES) {
             return false;
         }
         in.skipNBytes(size);
-        ahead.reset();
+        stream.reset();
         return true;
     }
 
     @Override
     public InputStream getInputStream() throws IOException {
-        Session open = session;
-        if (open == null || isClosed()) {
+        Session current = session;
+        if (current == null || isClosed()) {
             throw new SocketException("Socket closed");
         }
-        return open.in();
+        return current.in();
     }
 
     @Override
@@ -197,11 +197,11 @@ final class GossipSocket extends Socket {
         if (peer != null) {
             sockets.incoming.leave(peer, this);
         }
-        outgoing.queue.add(END);
+        outgoing.queue.add(END_OF_STREAM);
         super.close();
     }
 
-    void end() {
+    void closeQuietly() {
         try {
             close();
         } catch (IOException e) {
@@ -213,7 +213,7 @@ final class GossipSocket extends Socket {
      * An output stream that queues data for a sender thread and closes the connection if the peer
      * falls too far behind.
      */
-    private final class Outgoing extends OutputStream {
+    private final class QueuedOutputStream extends OutputStream {
         private final BlockingQueue<byte[]> queue = new LinkedBlockingQueue<>();
         private final AtomicInteger queued = new AtomicInteger();
 
@@ -228,8 +228,8 @@ final class GossipSocket extends Socket {
             if (isClosed()) {
                 throw new SocketException("Socket closed");
             }
-            if (queued.addAndGet(length) > MAX_QUEUED) {
-                end();
+            if (queued.addAndGet(length) > MAX_QUEUED_BYTES) {
+                closeQuietly();
                 throw new SocketException("send queue is full because the peer is not reading");
             }
             queue.add(Arrays.copyOfRange(bytes, offset, offset + length));
@@ -238,7 +238,7 @@ final class GossipSocket extends Socket {
         private void sendTo(OutputStream out) {
             try {
                 byte[] next = queue.take();
-                while (next != END) {
+                while (next != END_OF_STREAM) {
                     out.write(next);
                     queued.addAndGet(-next.length);
                     if (queue.isEmpty()) {
@@ -247,7 +247,7 @@ final class GossipSocket extends Socket {
                     next = queue.take();
                 }
             } catch (IOException e) {
-                end();
+                closeQuietly();
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             }

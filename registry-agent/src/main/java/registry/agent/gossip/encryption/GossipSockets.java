@@ -36,9 +36,9 @@ public final class GossipSockets extends DefaultSocketFactory {
      * The delay between removing a key and closing its connections, so that messages in transit,
      * such as the response to the removal, can still arrive.
      */
-    private static final Duration GRACE = Duration.ofMillis(300);
+    private static final Duration KEY_REMOVAL_GRACE_PERIOD = Duration.ofMillis(300);
 
-    private final Keyring ring;
+    private final Keyring keyring;
     final Duration handshakeTimeout;
     final Set<GossipSocket> encrypted = ConcurrentHashMap.newKeySet();
 
@@ -48,20 +48,20 @@ public final class GossipSockets extends DefaultSocketFactory {
      */
     final ConnectionLimiter<GossipSocket> incoming =
             new ConnectionLimiter<>(
-                    Math.min(2048, FileDescriptorLimit.share(1)), 512, GossipSocket::end);
+                    Math.min(2048, FileDescriptorLimit.share(1)), 512, GossipSocket::closeQuietly);
 
-    private final LogRateLimiter refusals = new LogRateLimiter(Duration.ofSeconds(30));
+    private final LogRateLimiter rejectionLogLimiter = new LogRateLimiter(Duration.ofSeconds(30));
 
     volatile IdentityProbe.Responder probeResponder = _ -> ProbeResult.NOT_FOUND;
 
-    public GossipSockets(Keyring ring) {
-        this(ring, HANDSHAKE_TIMEOUT);
+    public GossipSockets(Keyring keyring) {
+        this(keyring, HANDSHAKE_TIMEOUT);
     }
 
-    GossipSockets(Keyring ring, Duration handshakeTimeout) {
-        this.ring = ring;
+    GossipSockets(Keyring keyring, Duration handshakeTimeout) {
+        this.keyring = keyring;
         this.handshakeTimeout = handshakeTimeout;
-        ring.onRemoval(this::endAllOf);
+        keyring.onRemoval(this::closeConnectionsUsing);
     }
 
     /** Sets the handler of incoming {@linkplain IdentityProbe identity probes}. */
@@ -70,7 +70,7 @@ public final class GossipSockets extends DefaultSocketFactory {
     }
 
     public Keyring keyring() {
-        return ring;
+        return keyring;
     }
 
     @Override
@@ -90,45 +90,46 @@ public final class GossipSockets extends DefaultSocketFactory {
      * @throws HandshakeRejectedException if the agent rejects this node
      * @throws IOException if no agent responds
      */
-    public void probe(InetSocketAddress at, int millis) throws IOException {
+    public void probe(InetSocketAddress address, int timeoutMillis) throws IOException {
         try (var socket = new Socket()) {
-            socket.connect(at, millis);
-            socket.setSoTimeout(millis);
-            if (ring.speaksPlain()) {
+            socket.connect(address, timeoutMillis);
+            socket.setSoTimeout(timeoutMillis);
+            if (keyring.speaksPlain()) {
                 Handshake.ask(socket.getInputStream(), socket.getOutputStream());
             } else {
                 Handshake.dial(
                         Handshake.Context.GOSSIP,
-                        List.of(ring.primary()),
+                        List.of(keyring.primary()),
                         socket.getInputStream(),
                         socket.getOutputStream());
             }
         }
     }
 
-    private void endAllOf(GossipKey key) {
-        later(
-                GRACE,
+    private void closeConnectionsUsing(GossipKey key) {
+        schedule(
+                KEY_REMOVAL_GRACE_PERIOD,
                 () ->
                         encrypted.stream()
-                                .filter(socket -> socket.isSealedWith(key))
-                                .forEach(GossipSocket::end));
+                                .filter(socket -> socket.isEncryptedWith(key))
+                                .forEach(GossipSocket::closeQuietly));
     }
 
     /**
      * Logs a handshake that this node or the peer rejected, rate-limited for each host. Ignores
      * other I/O errors.
      */
-    void logRefusal(String event, @Nullable InetAddress peer, IOException why) {
-        if (why instanceof HandshakeRejectedException && refusals.allows(event + peer)) {
+    void logRejection(String event, @Nullable InetAddress peer, IOException error) {
+        if (error instanceof HandshakeRejectedException
+                && rejectionLogLimiter.allows(event + peer)) {
             String address = peer == null ? "unknown" : peer.getHostAddress();
-            LOG.warn("{}: address={} reason=\"{}\"", event, address, why.getMessage());
+            LOG.warn("{}: address={} reason=\"{}\"", event, address, error.getMessage());
         }
     }
 
-    static void later(Duration delay, Runnable work) {
+    static void schedule(Duration delay, Runnable task) {
         CompletableFuture.delayedExecutor(
                         delay.toMillis(), TimeUnit.MILLISECONDS, Thread::startVirtualThread)
-                .execute(work);
+                .execute(task);
     }
 }

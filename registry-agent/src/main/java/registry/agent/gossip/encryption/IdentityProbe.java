@@ -82,7 +82,7 @@ public final class IdentityProbe {
             InetSocketAddress address, Request request, Keyring keyring, Duration timeout) {
         Identity expected = request.expected();
         try (var socket = new Socket()) {
-            GossipSockets.later(timeout, () -> IOUtils.closeQuietly(socket));
+            GossipSockets.schedule(timeout, () -> IOUtils.closeQuietly(socket));
             socket.connect(address, CONNECT_TIMEOUT_MILLIS);
             Session session =
                     keyring.speaksPlain()

@@ -66,7 +66,8 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
     void addTo(RouteTable.Builder table) {
         membership
                 .events()
-                .keepOnly(event -> isMeant(event, config.node().name(), local.services().values()));
+                .setFilter(
+                        event -> isMeant(event, config.node().name(), local.services().values()));
         table.with(RequiredPermission.HANDLER, RouteFlag.DATACENTER)
                 .add("PUT", "/v1/event/fire/", this::fire);
         table.with(RequiredPermission.HANDLER)
