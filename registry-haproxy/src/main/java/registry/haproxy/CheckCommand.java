@@ -16,8 +16,8 @@ import registry.haproxy.reconcile.ConfigRenderer;
 import registry.haproxy.reconcile.PublishedServices;
 
 /**
- * Validates the input, and lets HAProxy check a configuration made from it. Changes nothing that is
- * in use.
+ * The {@code check} command, which validates the configuration file and the HAProxy configuration
+ * generated from it. It does not change any file that is in use.
  */
 final class CheckCommand {
     private CheckCommand() {}
@@ -29,7 +29,8 @@ final class CheckCommand {
         }
         Path file = HaproxyMain.file(flags);
         ControllerConfig input = HaproxyMain.read(flags);
-        // Mistakes in rules shall be found, too, when no service publishes itself yet.
+        // Add a dummy service for each publish rule, so that the rule is validated even if no
+        // service matches it yet.
         Map<String, Set<String>> any = new HashMap<>();
         input.publish()
                 .forEach(rule -> any.put("check-" + any.size(), Set.of(rule.get("tag").asText())));
@@ -39,13 +40,14 @@ final class CheckCommand {
             System.err.println(file + ": " + problem);
             return HaproxyMain.BAD_INPUT;
         }
-        System.out.println(file + " is right: services=" + input.services().size());
+        System.out.println(file + " is valid: services=" + input.services().size());
         var renderer = new ConfigRenderer(config);
         config.services().stream()
                 .filter(service -> renderer.isFirst(service) && !service.singleWriter())
                 .forEach(service ->
                         System.err.printf(
-                                "%s: warning: services.%s: \"balance first\" may choose another instance in another HAProxy; use \"single_writer: true\" instead%n",
+                                "%s: warning: services.%s: with \"balance first\", each HAProxy may "
+                                        + "choose a different instance; use \"single_writer: true\" instead%n",
                                 file, service.key()));
         if (config.haproxy().masterSocket() == null
                 && config.services().stream().anyMatch(ServiceConfig::singleWriter)) {
@@ -55,7 +57,8 @@ final class CheckCommand {
         }
         boolean filters = input.publish().stream().anyMatch(rule -> rule.has("filter"));
         try {
-            // Warns of what selects nothing. Only the registry understands a filter.
+            // Query the registry, which validates the filter expressions. This also logs a warning
+            // for each service without healthy instances.
             CatalogWatches.ask(filters ? config : input);
             return 0;
         } catch (IOException e) {

@@ -19,7 +19,10 @@ import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.SlotChange;
 import registry.haproxy.runtime.WorkerApi;
 
-/** Shows what {@code run} would do now, and does nothing. */
+/**
+ * The {@code dry-run} command, which prints the configuration and commands that {@code run} would
+ * apply.
+ */
 final class DryRunCommand {
     private DryRunCommand() {}
 
@@ -39,11 +42,13 @@ final class DryRunCommand {
             commands(RouteMaps.of(config).changes(session, actual.keySet()));
             boolean loaded = ConfigRenderer.isSameStructure(Engine.version(session), version);
             boolean roomy = plans.stream().allMatch(plan -> plan.unplaced().isEmpty());
-            System.out.println(loaded && roomy ? "# no reload" : "# then a reload");
+            System.out.println(
+                    loaded && roomy ? "# No reload is required." : "# A reload is required.");
         } catch (IOException e) {
             print(renderer, slotLayout, Map.of());
             System.out.printf(
-                    "# HAProxy does not answer on %s: it would start with this%n", socket);
+                    "# HAProxy is not responding on %s. It would start with the configuration above.%n",
+                    socket);
         }
         return 0;
     }

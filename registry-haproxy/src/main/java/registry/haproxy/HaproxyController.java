@@ -34,7 +34,7 @@ import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.WorkerApi;
 
-/** Wires the companion, and ends what it began. */
+/** The running controller, which creates, starts and stops all components. */
 final class HaproxyController implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HaproxyController.class);
     private static final Duration AFTER_FAILURE = Duration.ofSeconds(1);
@@ -52,13 +52,20 @@ final class HaproxyController implements AutoCloseable {
     private final ReportPublisher publisher;
     private volatile boolean failed;
 
-    /** In the order of their ends; the last one is the engine's. */
+    /**
+     * The background threads in the order in which they are stopped. The reconciler's thread is
+     * last.
+     */
     private final List<Thread> threads = new ArrayList<>();
 
     /**
-     * @param supervise whether HAProxy is ours to start and to stop
-     * @param haproxyOutput where the messages of a HAProxy that is ours go
-     * @throws IOException when the data folder cannot be used, also because another companion does
+     * Creates the components and starts watching services. Call {@link #start} to start
+     * reconciling.
+     *
+     * @param supervise whether the controller starts and stops HAProxy
+     * @param haproxyOutput the destination for the output of a supervised HAProxy
+     * @throws IOException if the data directory is unusable or locked by another controller, or the
+     *     metrics address cannot be bound
      */
     HaproxyController(ControllerConfig config, boolean supervise, Redirect haproxyOutput)
             throws IOException {
@@ -96,7 +103,7 @@ final class HaproxyController implements AutoCloseable {
         return given == null && supervise ? config.dataDir().resolve("haproxy-master.sock") : given;
     }
 
-    /** Two companions would undo each other's work. */
+    /** Locks the data directory, because two controllers would undo each other's changes. */
     static FileChannel lock(Path data) throws IOException {
         FileChannel channel =
                 FileChannel.open(
@@ -107,22 +114,23 @@ final class HaproxyController implements AutoCloseable {
                 return channel;
             }
         } catch (OverlappingFileLockException e) {
-            // Held by this very process: the same answer.
+            // This process already holds the lock. Report that like any other conflict.
         }
         channel.close();
-        throw new IOException("another registry-haproxy runs with data_dir " + data);
+        throw new IOException("another registry-haproxy is already using data_dir " + data);
     }
 
     void start() {
         threads.add(Thread.ofVirtual().name("published").start(published));
         threads.add(Thread.ofVirtual().name("removed").start(removed));
         threads.add(Thread.ofVirtual().name("reports").start(publisher));
-        threads.add(Thread.ofPlatform().name("engine").start(this::follow));
+        threads.add(Thread.ofPlatform().name("reconciler").start(this::follow));
     }
 
     /**
-     * Runs the engine. An error that it can't handle, as when memory is short, ends the companion
-     * and leaves HAProxy alone. A HAProxy that is ours would end, too: there the engine runs again.
+     * Runs the reconciler. An unexpected error, such as running out of memory, normally stops the
+     * controller and leaves HAProxy running. A supervised HAProxy would stop with the controller,
+     * so in that case the reconciler is restarted instead.
      */
     private void follow() {
         do {
@@ -131,7 +139,7 @@ final class HaproxyController implements AutoCloseable {
                 return;
             } catch (RuntimeException | Error e) {
                 failed = true;
-                LOG.error("the engine has failed", e);
+                LOG.error("reconciler failed", e);
                 LockSupport.parkNanos(AFTER_FAILURE.toNanos());
                 failed = process == null;
             }
@@ -142,14 +150,17 @@ final class HaproxyController implements AutoCloseable {
         return failed;
     }
 
-    /** Continues with another input. Sockets, paths and the data folder stay those of the start. */
+    /**
+     * Applies a new configuration. Changes to sockets, file paths and the data directory take
+     * effect only after a restart.
+     */
     void replace(ControllerConfig config) {
         notifier.reloading();
         published.replace(config);
         notifier.reloaded();
     }
 
-    /** What HAProxy did with the services when it was last looked at. */
+    /** Returns the latest status report. */
     JsonNode report() {
         return board.latest();
     }
@@ -175,7 +186,7 @@ final class HaproxyController implements AutoCloseable {
         }
     }
 
-    /** Ends, and leaves a HAProxy that is ours to serve on. */
+    /** Stops the controller but leaves a supervised HAProxy running. */
     void abandon() throws IOException {
         notifier.stopping();
         threads.forEach(HaproxyController::end);

@@ -18,8 +18,8 @@ import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.InvalidConfigException;
 
 /**
- * {@code registry-haproxy}: exit code 0 when all is well, 1 when it could not be done, 2 for bad
- * usage or a bad input file.
+ * The entry point of {@code registry-haproxy}. The exit code is 0 on success, 1 if the command
+ * failed, and 2 for invalid arguments or an invalid configuration.
  */
 public final class HaproxyMain {
     static final int FAILED = 1;
@@ -49,7 +49,9 @@ public final class HaproxyMain {
         if (words.length > 0 && words[0].equals("run")) {
             AsyncLogStream.replaceStandardOutputs(lines ->
                     LoggerFactory.getLogger(HaproxyMain.class)
-                            .warn("{} lines of the log were dropped, nobody took them", lines));
+                            .warn(
+                                    "dropped log lines because the output was blocked: count={}",
+                                    lines));
         }
         System.exit(execute(words));
     }
@@ -88,7 +90,7 @@ public final class HaproxyMain {
         return Path.of(flags.get("config", "/etc/registry-haproxy.yaml"));
     }
 
-    /** Reads the input, and sets the level of the log. */
+    /** Sets the log level and reads the configuration file. */
     static ControllerConfig read(Flags flags) {
         Level level = Level.toLevel(flags.get("log-level", "info"), null);
         if (level == null) {

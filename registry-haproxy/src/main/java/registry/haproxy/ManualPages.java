@@ -8,7 +8,8 @@ import registry.common.cli.MarkdownReference;
  * completion script.
  */
 final class ManualPages {
-    static final HelpPages PAGES = new HelpPages(HaproxyMain.class, HaproxyMain.COMMANDS, "+input");
+    static final HelpPages PAGES =
+            new HelpPages(HaproxyMain.class, HaproxyMain.COMMANDS, "+common");
 
     private static final String INTRODUCTION =
             "Each command also prints this information with `-h`. The configuration file is described in [registry-haproxy configuration](haproxy-configuration.md).";

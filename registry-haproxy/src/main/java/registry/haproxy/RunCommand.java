@@ -10,7 +10,9 @@ import registry.common.os.SignalHandler;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.InvalidConfigException;
 
-/** Runs until it is stopped. */
+/**
+ * The {@code run} command, which runs the controller until the process receives a signal to stop.
+ */
 final class RunCommand {
     private static final Logger LOG = LoggerFactory.getLogger(RunCommand.class);
 
@@ -19,16 +21,20 @@ final class RunCommand {
     static int run(Flags flags) throws IOException, InterruptedException {
         var started = new CompletableFuture<HaproxyController>();
         on("HUP", () -> reread(flags, started.join()));
-        on("USR1", () -> LOG.info("report: {}", started.join().report()));
+        on("USR1", () -> LOG.info("status report: {}", started.join().report()));
         ControllerConfig config = HaproxyMain.read(flags);
         var renderer =
                 new HaproxyController(config, flags.isOn("exec"), ProcessBuilder.Redirect.INHERIT);
         Runtime.getRuntime().addShutdownHook(Thread.ofPlatform().unstarted(() -> stop(renderer)));
         renderer.start();
         started.complete(renderer);
-        LOG.info("following services={} agents={}", config.services().size(), config.agents());
+        LOG.info(
+                "controller started: services={} agents={}",
+                config.services().size(),
+                config.agents());
         renderer.join();
-        // Whoever stops it does so by a signal.
+        // This is reached after a reconciler failure. On a signal, the shutdown hook sets the exit
+        // code.
         return HaproxyMain.FAILED;
     }
 
@@ -36,17 +42,20 @@ final class RunCommand {
         try {
             SignalHandler.install(signal, action);
         } catch (ReflectiveOperationException e) {
-            LOG.warn("signal not handled: {}: {}", signal, e.toString());
+            LOG.warn(
+                    "failed to install signal handler: signal={} error=\"{}\"",
+                    signal,
+                    e.toString());
         }
     }
 
     private static void reread(Flags flags, HaproxyController renderer) {
         try {
             renderer.replace(HaproxyMain.read(flags));
-            LOG.info("read {} again", HaproxyMain.file(flags));
+            LOG.info("reloaded configuration: path={}", HaproxyMain.file(flags));
         } catch (InvalidConfigException e) {
             LOG.error(
-                    "{} is wrong, going on with what was read before:\n{}",
+                    "failed to reload configuration, keeping the previous one: path={} errors:\n{}",
                     HaproxyMain.file(flags),
                     e.getMessage());
         }
@@ -56,9 +65,10 @@ final class RunCommand {
         try {
             renderer.close();
         } catch (IOException e) {
-            LOG.warn("not stopped cleanly: {}", e.toString());
+            LOG.warn("failed to stop cleanly: error=\"{}\"", e.toString());
         }
-        // A requested stop is a success; the JVM would report the signal.
+        // Halt explicitly so that a requested stop exits with 0. The JVM's exit code would be 128
+        // plus the signal number.
         AsyncLogStream.awaitWritten();
         Runtime.getRuntime().halt(renderer.hasFailed() ? HaproxyMain.FAILED : 0);
     }

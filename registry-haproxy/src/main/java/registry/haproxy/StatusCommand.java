@@ -12,8 +12,9 @@ import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.WorkerApi;
 
 /**
- * Shows the last report of the companion. Exit code 1: HAProxy does not answer, or did not serve
- * what it should.
+ * The {@code status} command, which prints the controller's last report. It exits with 1 if HAProxy
+ * is not responding, there is no report, or the report shows a problem or that HAProxy is out of
+ * sync.
  */
 final class StatusCommand {
     private StatusCommand() {}
@@ -24,15 +25,15 @@ final class StatusCommand {
         long pid = report.path("pid").asLong();
         boolean runs = pid != 0 && ProcessHandle.of(pid).map(ProcessHandle::isAlive).orElse(false);
         tell(
-                "companion: %s reloads=%s",
-                runs ? "pid=" + pid : "does not run", report.path("reloads").asLong());
+                "registry-haproxy: %s reloads=%s",
+                runs ? "pid=" + pid : "not running", report.path("reloads").asLong());
         boolean right = report.has("services") && !report.hasNonNull("problem");
         Path socket = config.haproxy().socket();
         try (RuntimeApi.Session session =
                 WorkerApi.of(socket, config.haproxy().masterSocket()).connect()) {
-            tell("haproxy: runs config_version=%s", Engine.version(session));
+            tell("haproxy: running config_version=%s", Engine.version(session));
         } catch (IOException e) {
-            tell("haproxy: does not answer on %s: %s", socket, DurableFiles.explain(e));
+            tell("haproxy: not responding on %s: %s", socket, DurableFiles.explain(e));
             right = false;
         }
         if (report.hasNonNull("problem")) {
@@ -51,7 +52,10 @@ final class StatusCommand {
         return right ? 0 : HaproxyMain.FAILED;
     }
 
-    /** Returns whether HAProxy served just the wanted instances. */
+    /**
+     * Prints the status of one service. Returns false if HAProxy has missing or extra servers, or
+     * if all instances were skipped.
+     */
     private static boolean service(JsonNode row) {
         tell(
                 "service %s: instances=%s up=%s down=%s drained=%s skipped=%s%s",
@@ -61,12 +65,10 @@ final class StatusCommand {
                 text(row, "down"),
                 text(row, "drained"),
                 text(row, "skipped"),
-                row.path("stale").asBoolean()
-                        ? " held (the registry lists none of these now)"
-                        : "");
+                row.path("stale").asBoolean() ? " stale (serving the last known instances)" : "");
         row.path("servers").forEach(server -> tell("  %s", server.asText()));
         if (row.hasNonNull("error")) {
-            tell("  registry: %s", text(row, "error"));
+            tell("  query error: %s", text(row, "error"));
         }
         // If all instances are skipped, HAProxy has no server although the service has instances.
         boolean right = row.path("instances").asInt() > 0 || row.path("skipped").asInt() == 0;

@@ -1,6 +1,6 @@
 /**
- * The companion of HAProxy: follows services in the registry, renders HAProxy's configuration,
- * drives it through its sockets.
+ * The {@code registry-haproxy} controller, which watches services in the registry, generates
+ * HAProxy's configuration, and updates the running HAProxy through its sockets.
  */
 @NullMarked
 package registry.haproxy;

@@ -1,4 +1,4 @@
-# Completion of registry-haproxy for bash, made from the program's commands.
+# Bash completion for registry-haproxy, generated from its command definitions.
 _registry_haproxy() {
     local words= command=
     ((COMP_CWORD > 1)) && command=${COMP_WORDS[1]}

@@ -10,14 +10,14 @@ import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 
-/** The companion is one more client of the public API, and small. */
+/** Dependency rules that keep the controller an ordinary client of the public API. */
 @AnalyzeClasses(packages = "registry.haproxy", importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {
     @ArchTest
     static final ArchRule packagesHaveNoCycles =
             slices().matching("registry.haproxy.(*)..").should().beFreeOfCycles();
 
-    /** The root package wires the others. */
+    /** The root package wires the other packages together. */
     @ArchTest
     static final ArchRule nobodyKnowsTheRoot =
             noClasses()
@@ -27,7 +27,7 @@ class ArchitectureTest {
                     .dependOnClassesThat()
                     .resideInAPackage("registry.haproxy");
 
-    /** What is read and decided is tested without a HAProxy. */
+    /** Configuration and catalog logic must be testable without HAProxy. */
     @ArchTest
     static final ArchRule onlyTheEngineAndCommandsDriveHaproxy =
             noClasses()

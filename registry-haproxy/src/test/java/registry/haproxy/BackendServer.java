@@ -17,8 +17,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import javax.net.ServerSocketFactory;
 
 /**
- * A backend that answers every request with its name, and that can die as a killed process does:
- * all its sockets at once.
+ * An HTTP server that responds to every request with its name, and that can simulate being killed.
  */
 final class BackendServer implements AutoCloseable {
     private final String name;
@@ -61,7 +60,7 @@ final class BackendServer implements AutoCloseable {
         return port;
     }
 
-    /** Requests but for HAProxy's checks. */
+    /** Returns the number of requests other than health checks. */
     int requests() {
         return requests.get();
     }
@@ -71,7 +70,7 @@ final class BackendServer implements AutoCloseable {
         return checks.get();
     }
 
-    /** Returns the header of the last request that was not a check. */
+    /** Returns the headers of the last request that was not a health check. */
     String lastRequest() {
         return lastRequest;
     }
@@ -135,25 +134,25 @@ final class BackendServer implements AutoCloseable {
                 }
             }
         } catch (IOException | InterruptedException e) {
-            // The other side has gone, or we have been killed.
+            // The client has disconnected, or this server was killed.
         } finally {
             open.remove(socket);
         }
     }
 
-    /** Answers those that asked for {@code /slow}. */
+    /** Responds to the pending requests for {@code /slow} and to stalled checks. */
     void release() {
         released.countDown();
     }
 
-    /** As kill -9: every connection is reset. */
+    /** Simulates {@code kill -9} by resetting every connection. */
     void kill() throws IOException {
         server.close();
         for (Socket socket : open) {
             try (socket) {
                 socket.setSoLinger(true, 0);
             } catch (SocketException closed) {
-                // Its thread was quicker.
+                // The connection's thread has already closed it.
             }
         }
     }

@@ -18,7 +18,7 @@ import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.MasterCli;
 
-/** Instances come and go, one by one and all at once. */
+/** Tests for adding, draining and removing instances, individually and all together. */
 final class ControllerDrainTest extends ControllerFixture {
     @Test
     void moreInstancesThanSlotsAreAReloadAndNoLoss() throws Exception {
@@ -58,7 +58,7 @@ final class ControllerDrainTest extends ControllerFixture {
         await().atMost(5, SECONDS).until(() -> !server(20001).isDraining());
     }
 
-    /** The slot of an instance that is gone belongs to its connections until they end. */
+    /** The slot of a removed instance is not reused until its connections have closed. */
     @Test
     void aRequestInFlightIsFinishedBeforeItsSlotIsFreed() throws Exception {
         try (var slow = new BackendServer("slow")) {
@@ -143,7 +143,7 @@ final class ControllerDrainTest extends ControllerFixture {
                             assertThat(file())
                                     .contains("server n1:w2 127.0.0.1:" + two.port() + " id ")
                                     .doesNotContain(Endpoint.UNUSED.toString()));
-            // A reload for another reason takes them along.
+            // Dynamic servers must survive a reload that happens for another reason.
             renderer.replace(
                     config(
                             web(
@@ -162,7 +162,9 @@ final class ControllerDrainTest extends ControllerFixture {
                 .toList();
     }
 
-    /** HAProxy refuses another weight than the first one for such an algorithm. */
+    /**
+     * With a static algorithm such as {@code source}, HAProxy rejects weight changes at run time.
+     */
     @Test
     void whatHaproxyRefusesAtRunTimeComesByAReload() throws Exception {
         String entry =
@@ -180,7 +182,8 @@ final class ControllerDrainTest extends ControllerFixture {
         await().atMost(10, SECONDS)
                 .untilAsserted(
                         () -> assertThat(status()).contains("\"problem\": null", "\"reloads\": 1"));
-        // In maintenance while HAProxy begins anew, which then knows no other weight than 0.
+        // Restart HAProxy while the instance is in maintenance, so that it loads the server with
+        // weight 0.
         registry.putRaw("web", "w2", entry.formatted(2, "critical"));
         await().atMost(10, SECONDS).until(() -> file().contains(":20002 id 2 weight 0 "));
         MasterCli.Processes before = processes();
@@ -194,7 +197,7 @@ final class ControllerDrainTest extends ControllerFixture {
                 .until(() -> server(20002).weight() == 10 && !server(20002).isDraining());
     }
 
-    /** It says half of the weight, and nothing new for now. */
+    /** The agent reports half the weight and the drain state. */
     @Test
     void whatAnAgentSaysStays() throws Exception {
         try (var agent = new ServerSocket(0, 100, InetAddress.getLoopbackAddress())) {
@@ -204,7 +207,7 @@ final class ControllerDrainTest extends ControllerFixture {
                             try (Socket asked = agent.accept()) {
                                 asked.getOutputStream().write("50% drain\n".getBytes(US_ASCII));
                             } catch (IOException e) {
-                                // HAProxy may have hung up.
+                                // HAProxy may have closed the connection.
                             }
                         }
                     });

@@ -23,7 +23,10 @@ import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.UnixRuntimeApi;
 
-/** What goes wrong around a companion costs no request that could be served. */
+/**
+ * Tests that failures of instances, HAProxy, the registry or the disk do not cause avoidable
+ * request failures.
+ */
 final class ControllerFaultTest extends ControllerFixture {
     @Test
     void aKilledBackendFailsNoRequestAndIsOut() throws Exception {
@@ -41,7 +44,8 @@ final class ControllerFaultTest extends ControllerFixture {
                 two.kill();
                 before = load.sent();
                 await().atMost(10, SECONDS).until(() -> state("web", two.port()) == 0);
-                System.out.println(load.sent() - before + " requests until HAProxy had it out");
+                System.out.println(
+                        load.sent() - before + " requests until HAProxy marked the server as down");
                 await().atMost(10, SECONDS).until(() -> load.sent() > 600);
                 load.close();
                 assertThat(load.failures()).isEmpty();
@@ -49,7 +53,10 @@ final class ControllerFaultTest extends ControllerFixture {
         }
     }
 
-    /** As after a restart with a new id, whose old one is in maintenance. */
+    /**
+     * This happens when an instance restarts with a new ID while its old registration is in
+     * maintenance.
+     */
     @Test
     void ofTwoRegistrationsWithOneAddressTheOneInServiceCounts() throws Exception {
         String entry =
@@ -71,7 +78,7 @@ final class ControllerFaultTest extends ControllerFixture {
         }
     }
 
-    /** Their ports may be those of other programs a moment later. */
+    /** Other processes may reuse their ports moments later. */
     @Test
     void servicesThatAreStoppedTogetherAreServedNoMore() throws Exception {
         try (var one = new BackendServer("one")) {
@@ -166,7 +173,7 @@ final class ControllerFaultTest extends ControllerFixture {
                                         "n1/any",
                                         "n1/octal",
                                         "n1/xxxxx",
-                                        "a name of 70000 characters",
+                                        "is too long: 70000 characters",
                                         "n1/\\\\u0000\\\\u001b[2J",
                                         "n1/line\\\\nbreak"));
     }
@@ -261,7 +268,7 @@ final class ControllerFaultTest extends ControllerFixture {
         assertThat(file()).doesNotContain("unheard-of keyword");
     }
 
-    /** {@code haproxy -c} binds nothing, so only the load finds that a port is taken. */
+    /** {@code haproxy -c} binds no ports, so a port conflict is detected only by the reload. */
     @Test
     void aLoadThatFailsLeavesTheOldOneServingAndOnDisk() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
@@ -305,7 +312,9 @@ final class ControllerFaultTest extends ControllerFixture {
         }
         RealHaproxy.ask(folder.resolve("ha.sock"), "disable frontend web:in");
         await().atMost(10, SECONDS)
-                .until(() -> status().contains("frontend web:in is closed: PAUSED"));
+                .until(() ->
+                        status().contains(
+                                        "frontend web:in is not accepting connections: status PAUSED"));
         RealHaproxy.ask(folder.resolve("ha.sock"), "enable frontend web:in");
         await().atMost(10, SECONDS).until(() -> status().contains("\"problem\": null"));
     }
@@ -330,7 +339,7 @@ final class ControllerFaultTest extends ControllerFixture {
     }
 
     /**
-     * Left over from a companion that was killed: it serves on, and is not started a second time.
+     * An HAProxy left over from a killed controller keeps serving and is not started a second time.
      */
     @Test
     void haproxyThatRunsAlreadyIsTakenOver() throws Exception {
@@ -349,13 +358,13 @@ final class ControllerFaultTest extends ControllerFixture {
         awaitServing(20001, 20002);
     }
 
-    /** A disk of its own, so small that a file fills it. */
+    /** The test mounts a tmpfs that is small enough to fill with one file. */
     @Test
     void aFullDiskDelaysTheFileAndNothingElse() throws Exception {
         Path disk = Files.createDirectory(folder.resolve("disk"));
         assumeTrue(
                 succeeds("mount", "-t", "tmpfs", "-o", "size=256k", "tmpfs", disk.toString()),
-                "only root may mount");
+                "mounting requires root");
         try {
             String text =
                     text(web(""))
@@ -377,7 +386,7 @@ final class ControllerFaultTest extends ControllerFixture {
             await().atMost(10, SECONDS)
                     .until(() ->
                             renderer.report().path("problem").asText().contains("No space left"));
-            // HAProxy ends meanwhile: an older file is better than none.
+            // HAProxy exits while the disk is full, and must be restarted with the outdated file.
             MasterCli.Processes before = processes();
             before.workers().forEach(RealHaproxy::kill);
             RealHaproxy.kill(before.pid());
@@ -402,7 +411,7 @@ final class ControllerFaultTest extends ControllerFixture {
                 == 0;
     }
 
-    /** Accepts connections, since its kernel does, and says nothing. */
+    /** The kernel still accepts connections for a stopped process, but no reply arrives. */
     @Test
     void aFrozenHaproxyIsReported() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
@@ -416,13 +425,13 @@ final class ControllerFaultTest extends ControllerFixture {
                         renderer.report()
                                 .path("problem")
                                 .asText()
-                                .contains("HAProxy does not answer"));
-        assertThat(renderer.report().toString()).contains("HAProxy does not answer");
+                                .contains("HAProxy is not responding"));
+        assertThat(renderer.report().toString()).contains("HAProxy is not responding");
         assertThat(succeeds("kill", "-CONT", worker.toString())).isTrue();
         await().atMost(10, SECONDS).until(() -> !renderer.report().hasNonNull("problem"));
     }
 
-    /** An input that nobody can have stands for whatever ends an engine. */
+    /** Returns a configuration with null settings, which makes the reconciler crash. */
     private ControllerConfig impossible() {
         ControllerConfig config = config(web(""));
         return new ControllerConfig(

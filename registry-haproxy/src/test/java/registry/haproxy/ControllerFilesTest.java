@@ -11,7 +11,7 @@ import java.nio.file.StandardCopyOption;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
 
-/** What the user has beside the companion's file holds, and is followed. */
+/** Tests with user-managed configuration files and certificates. */
 final class ControllerFilesTest extends ControllerFixture {
     @Test
     void theUsersFilesAndRulesWin() throws Exception {
@@ -63,7 +63,7 @@ final class ControllerFilesTest extends ControllerFixture {
         Path renewed = Files.createDirectory(folder.resolve("renewed")).resolve("own.pem");
         TestCertificate.write(renewed, folder.resolve("ca.pem"));
         Files.move(renewed, certificate, StandardCopyOption.REPLACE_EXISTING);
-        // It is looked for once a minute, and when the input is read.
+        // Certificates are checked once a minute and whenever the configuration is reloaded.
         renderer.replace(config(service));
         await().atMost(15, SECONDS)
                 .until(() -> !serial(certificate).isEmpty() && !serial(certificate).equals(before));

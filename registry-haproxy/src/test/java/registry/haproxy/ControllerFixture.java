@@ -34,7 +34,7 @@ import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.UnixRuntimeApi;
 
-/** A whole companion with a real HAProxy, against a registry that speaks the blocking API. */
+/** A base class for tests that run the controller with a real HAProxy and a stub registry. */
 @Execution(ExecutionMode.CONCURRENT)
 abstract class ControllerFixture {
     @TempDir Path folder;
@@ -54,7 +54,7 @@ abstract class ControllerFixture {
         if (renderer != null) {
             renderer.close();
         }
-        // One that a failed test has left without a companion.
+        // Kill any HAProxy that a failed test has left running.
         if (masterPid() > 0) {
             RealHaproxy.kill(masterPid());
         }
@@ -117,7 +117,10 @@ abstract class ControllerFixture {
                 .formatted(frontend, more.indent(2));
     }
 
-    /** Who serves in the running HAProxy, as {@code port}s. */
+    /**
+     * Returns the ports of the backend's servers that are in service, or only -1 if HAProxy cannot
+     * be queried.
+     */
     Set<Integer> serving(String backend) {
         Set<Integer> ports = new TreeSet<>();
         try (RuntimeApi.Session session =
@@ -226,7 +229,7 @@ abstract class ControllerFixture {
                 new UnixRuntimeApi(folder.resolve("master.sock"), Duration.ofSeconds(2))::ask);
     }
 
-    /** HAProxy's, as soon as its master answers. */
+    /** Waits for the master to respond, and returns its process list. */
     MasterCli.Processes processes() {
         return await().ignoreExceptions()
                 .until(() -> master().look(), processes -> processes.pid() > 0);

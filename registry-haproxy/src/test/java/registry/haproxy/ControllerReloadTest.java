@@ -17,7 +17,9 @@ import registry.haproxy.config.ConfigReader;
 import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.Slot;
 
-/** Somebody reloads HAProxy. Connections that the worker before has are served as all others. */
+/**
+ * Tests that connections in old workers behave like all others after an operator reloads HAProxy.
+ */
 final class ControllerReloadTest extends ControllerFixture {
     @Test
     void idleClientsFindInstancesThatCameLater() throws Exception {
@@ -34,7 +36,7 @@ final class ControllerReloadTest extends ControllerFixture {
             reload();
             registry.put("web", "w1", "127.0.0.1", two.port());
             awaitServing(two.port());
-            // What has the old port now is no instance any more.
+            // The server on the old port is no longer a registered instance.
             for (Socket client : clients) {
                 assertThat(request(client, "/", "")).startsWith("HTTP/1.1 200").endsWith("two");
                 client.close();
@@ -42,7 +44,7 @@ final class ControllerReloadTest extends ControllerFixture {
         }
     }
 
-    /** A client goes on with its server, and the rules of the section apply once. */
+    /** Each client stays with its server, and the section's rules are applied once. */
     @Test
     void aSectionWithACookieKeepsItsClients() throws Exception {
         Files.writeString(
@@ -112,7 +114,7 @@ final class ControllerReloadTest extends ControllerFixture {
             reload();
             awaitServer(frozen.getLocalPort(), Slot::hasTimedOut);
             registry.putWithCheck("web", "w1", frozen.getLocalPort(), "c", "critical");
-            // HAProxy 3 does not retry a request that was cut.
+            // HAProxy 3 does not retry an aborted request.
             boolean retries =
                     HaproxyVersion.ofProgram(RealHaproxy.binary())
                             .orElseThrow()
@@ -122,7 +124,10 @@ final class ControllerReloadTest extends ControllerFixture {
         }
     }
 
-    /** Those of a former primary, and those that have had their time to drain. */
+    /**
+     * The test covers connections to a former primary and to an instance whose drain time has
+     * passed.
+     */
     @Test
     void connectionsToAnInstanceThatHasLeftEndAsWithoutAReload() throws Exception {
         int draining = RealHaproxy.freePort();

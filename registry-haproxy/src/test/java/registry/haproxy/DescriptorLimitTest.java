@@ -11,7 +11,10 @@ import java.nio.file.attribute.PosixFilePermissions;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
 
-/** HAProxy counts a file descriptor for each slot, whether or not the slot is in use. */
+/**
+ * Tests for the file descriptor limit. HAProxy reserves a descriptor for each slot, even an unused
+ * one.
+ */
 final class DescriptorLimitTest extends ControllerFixture {
     @Test
     void haproxyStartsWhenUnusedSlotsExceedItsDescriptorLimit() throws IOException {

@@ -12,7 +12,10 @@ import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** An old worker that does not respond may still have connections to the old writer. */
+/**
+ * Tests for a writer handover when an unresponsive old worker may still be connected to the old
+ * writer.
+ */
 final class FrozenWorkerTest extends ControllerFixture {
     @Test
     void closesConnectionsInOtherWorkersAndWithholdsNewWriter() throws Exception {

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 
-/** A companion follows the registry and says how it is. */
+/** Tests for service updates, routing, publishing, metrics and TLS. */
 final class HaproxyControllerTest extends ControllerFixture {
     @Test
     void followsWhatTheRegistrySays() throws IOException {
@@ -78,7 +78,7 @@ final class HaproxyControllerTest extends ControllerFixture {
                     .until(() ->
                             Files.readString(routes)
                                     .equals("*/blog/ shop\nnever.example.org/ blog\n"));
-            // Somebody else's entry goes, and a restart has what the file says.
+            // A manually added entry is removed, so that the running map always matches the file.
             RealHaproxy.ask(folder.resolve("ha.sock"), "add map " + routes + " evil/ blog");
             await().atMost(5, SECONDS).until(() -> answer("evil", "/").startsWith("HTTP/1.1 404"));
             assertThat(status()).contains("\"reloads\": 0");
@@ -120,7 +120,7 @@ final class HaproxyControllerTest extends ControllerFixture {
                 .until(() -> page("/metrics").contains("service_query_failed{service=\"web\"} 1"));
         renderer.replace(config(web("backend: [\"unheard-of keyword\"]")));
         await().atMost(10, SECONDS).until(() -> status().contains("unknown keyword"));
-        // A page that lets a name of its own point here.
+        // Simulate a DNS rebinding attack from a web page.
         try (var page = new Socket(InetAddress.getLoopbackAddress(), status)) {
             String head = "GET /metrics HTTP/1.0\r\nHost: a.example\r\nAccept-Language: en\r\n\r\n";
             page.getOutputStream().write(head.getBytes(US_ASCII));
@@ -130,8 +130,8 @@ final class HaproxyControllerTest extends ControllerFixture {
     }
 
     /**
-     * A new service is served within seconds, and no request for another fails, whatever names are
-     * registered with it.
+     * A new service is served within seconds, and no request to another service fails, even if
+     * malicious names are registered too.
      */
     @Test
     void servicesWithATagPublishThemselves() throws Exception {
@@ -140,7 +140,7 @@ final class HaproxyControllerTest extends ControllerFixture {
                 publish:
                   - {tag: public, frontend: entrance, host: "{name}.example.org", balance: leastconn}
                 """;
-        // One name is taken in HAProxy, by a section that somebody else has written.
+        // A user-written section already uses the backend name of one service.
         String text =
                 text(web(""))
                                 .replace(
@@ -166,16 +166,16 @@ final class HaproxyControllerTest extends ControllerFixture {
                                 assertThat(status())
                                         .contains(
                                                 "taken: haproxy -c: ",
-                                                "x y\\\\nlisten evil: a host can't",
-                                                "%[src]: a host can't"));
+                                                "x y\\\\nlisten evil: name is not a valid",
+                                                "%[src]: name is not a valid"));
                 load.close();
                 assertThat(load.failures()).isEmpty();
-                // Of the worker that leaves.
-                assertThat(status()).doesNotContain(" is closed: ");
+                // The stopped frontends of the old worker must not be reported.
+                assertThat(status()).doesNotContain(" is not accepting connections: ");
             }
             assertThat(answer(entrance, "hidden.example.org", "/")).startsWith("HTTP/1.1 404");
             assertThat(renderer.report().hasNonNull("problem")).isFalse();
-            // Without a registry the next companion has the same services.
+            // A restarted controller publishes the same services even if the registry is down.
             registry.stop();
             renderer.close();
             start(ConfigReader.parse(folder.resolve("input.yaml"), text.replace("listen:", "#")));
@@ -185,7 +185,8 @@ final class HaproxyControllerTest extends ControllerFixture {
     }
 
     /**
-     * From a client without TLS to one proxy, from there verified to another, and to an instance.
+     * Requests go in plaintext to one frontend, over verified TLS to a second, and from there to
+     * the instance.
      */
     @Test
     void tlsOnBothSides() throws Exception {

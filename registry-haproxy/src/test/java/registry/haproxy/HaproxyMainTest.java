@@ -77,7 +77,7 @@ class HaproxyMainTest {
                 """
                         .formatted(folder.resolve("ha.sock"));
         Files.writeString(folder.resolve("haproxy.cfg"), before);
-        // Whoever checks the file has to ask HAProxy for this.
+        // Validation must get this environment variable from the running HAProxy.
         write(
                 "  site: {bind: '127.0.0.1:%d', frontend: 'http-after-response set-header X-Site \"${SITE}\"'}"
                         .formatted(other));
@@ -128,7 +128,7 @@ class HaproxyMainTest {
                                 "-cp",
                                 System.getProperty("java.class.path"),
                                 "-XX:TieredStopAtLevel=1",
-                                // As bin/registry-haproxy does.
+                                // These are the memory settings of bin/registry-haproxy.
                                 "-XX:+UseSerialGC",
                                 "-Xms16m",
                                 "-XX:MaxNewSize=24m",
@@ -144,9 +144,7 @@ class HaproxyMainTest {
                 .start();
     }
 
-    /**
-     * Each backend has room for more instances than there are: HAProxy lists thousands of servers.
-     */
+    /** Each backend has spare slots, so HAProxy lists thousands of servers. */
     @Test
     void threeHundredServicesOfTenInstancesFitIntoItsMemory() throws Exception {
         Path log = folder.resolve("log");
@@ -189,7 +187,10 @@ class HaproxyMainTest {
                 .orElse("");
     }
 
-    /** As a process: signals are part of what it promises, also when its starter ignores them. */
+    /**
+     * The controller runs as a separate process, and must handle signals even if its parent ignores
+     * them.
+     */
     @Test
     void hangupReadsTheInputAgainAndTerminateEndsHaproxyToo() throws Exception {
         Path log = folder.resolve("log");

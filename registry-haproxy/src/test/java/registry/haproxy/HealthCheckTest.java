@@ -11,9 +11,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** HAProxy's own checks: a slow instance stays in service, and an unchecked one does not enter. */
+/**
+ * Tests for HAProxy's health checks: a slow instance stays in service, and a new one waits for its
+ * first check.
+ */
 final class HealthCheckTest extends ControllerFixture {
-    /** A stalled check of this service stays in progress for the rest of the test. */
+    /** Returns a service whose check timeout is so long that a stalled check never completes. */
     private String service(String more) {
         return "web: {bind: '127.0.0.1:%d', check: {path: /health, timeout: 1h}, %s}"
                 .formatted(frontend, more);

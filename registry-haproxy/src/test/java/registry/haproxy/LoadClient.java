@@ -16,9 +16,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Open-loop load: so many requests a second, whether the last ones were answered or not. Every
- * other one has a connection of its own, the rest use connections again, as browsers and proxies
- * do.
+ * An open-loop load generator, which sends requests at a fixed rate without waiting for responses.
+ * Half of the requests use a new connection, and half reuse keep-alive connections.
  */
 final class LoadClient implements AutoCloseable {
     private final int port;
@@ -106,7 +105,7 @@ final class LoadClient implements AutoCloseable {
         return count == null ? 0 : count.get();
     }
 
-    /** Stops, and waits for the answers that are still to come. */
+    /** Stops sending, and waits for the outstanding responses. */
     @Override
     public void close() {
         stopped = true;

@@ -13,15 +13,15 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import registry.haproxy.runtime.UnixRuntimeApi;
 
-/** What the tests need of the machine: the real HAProxy, and free ports. */
+/** Helpers for tests that run a real HAProxy. */
 public final class RealHaproxy {
     private static final Set<Integer> GIVEN = ConcurrentHashMap.newKeySet();
 
     private RealHaproxy() {}
 
     /**
-     * The program, or another one that the property {@code haproxy} names; a test without it fails,
-     * because a skipped one shows nothing.
+     * Returns the path of HAProxy, which the system property {@code haproxy} can override. Fails
+     * the test if HAProxy is missing, because a skipped test would go unnoticed.
      */
     public static String binary() {
         return Stream.of(
@@ -33,12 +33,12 @@ public final class RealHaproxy {
                 .findFirst()
                 .orElseThrow(() ->
                         new AssertionError(
-                                "HAProxy is not installed, and this test needs it: apt-get install haproxy"));
+                                "this test requires HAProxy; install it with: apt-get install haproxy"));
     }
 
     /**
-     * A port that nobody listens on. Below those that the kernel gives to outgoing connections: one
-     * of these may take any of them before HAProxy does.
+     * Returns a free port below the ephemeral range, so that an outgoing connection cannot take it
+     * before HAProxy binds it.
      */
     static int freePort() {
         var random = new SplittableRandom();
@@ -50,12 +50,12 @@ public final class RealHaproxy {
             try (var socket = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
                 return socket.getLocalPort();
             } catch (IOException e) {
-                // Taken: another one.
+                // The port is in use. Try another.
             }
         }
     }
 
-    /** A session with the worker, if one answers. */
+    /** Sends one command to a socket. Returns the reply, or empty if the request fails. */
     static Optional<String> ask(Path socket, String command) {
         try {
             return Optional.of(
@@ -73,7 +73,7 @@ public final class RealHaproxy {
         }
     }
 
-    /** As kill -9. */
+    /** Sends SIGKILL to a process. */
     static void kill(long pid) {
         ProcessHandle.of(pid).ifPresent(ProcessHandle::destroyForcibly);
     }

@@ -47,14 +47,17 @@ import registry.haproxy.runtime.MasterCli;
  * selects another HAProxy version.
  */
 final class RecipesTest {
-    /** Applies to every path except the health endpoints. */
+    /** The response delay for every path except the health endpoints. */
     private static final Duration RESPONSE_DELAY = Duration.ofMillis(700);
 
     private static final int INSTANCES = 2;
     private static final int CLIENTS_PER_TARGET = 4;
     private static final String PUBLISHED_SERVICE = "published";
 
-    /** The recipes mostly wait, so they run with more parallelism than other tests. */
+    /**
+     * The executor for the recipes, which mostly wait and so can run with more parallelism than
+     * other tests.
+     */
     @AutoClose private final ExecutorService runs = Executors.newFixedThreadPool(6);
 
     @TempDir Path root;
@@ -254,7 +257,7 @@ final class RecipesTest {
                                                 || client.completed.get() >= goals.get(client)));
     }
 
-    /** Sends one request after another and never retries. HAProxy does not retry POST either. */
+    /** A client that sends POST requests one after another. Neither it nor HAProxy retries them. */
     private final class Client implements Runnable {
         private final Target target;
         private final boolean keepAlive;

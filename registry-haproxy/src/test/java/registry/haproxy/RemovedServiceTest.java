@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Replacing or renaming a service does not fail the clients of the old one. */
+/** Tests that replacing or renaming a service does not fail the requests of its clients. */
 final class RemovedServiceTest extends ControllerFixture {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})

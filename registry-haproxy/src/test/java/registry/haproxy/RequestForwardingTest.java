@@ -17,7 +17,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A request that an old worker forwards is the same as one that the current worker receives. */
+/**
+ * Tests that a request forwarded by an old worker is handled like one that the current worker
+ * receives directly.
+ */
 final class RequestForwardingTest extends ControllerFixture {
     private static final String DEFAULTS =
             """
@@ -98,7 +101,10 @@ final class RequestForwardingTest extends ControllerFixture {
         }
     }
 
-    /** The clients send requests during the reload. The table has no peers, and HAProxy is new. */
+    /**
+     * The clients send requests during the reload. The table has no peers, and HAProxy has only
+     * just started.
+     */
     @Test
     void stickTableEntriesSurviveAReload() throws Exception {
         try (var one = new BackendServer("one");

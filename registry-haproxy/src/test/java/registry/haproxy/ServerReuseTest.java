@@ -11,7 +11,10 @@ import java.net.Socket;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** A server that is changed or added at run time behaves like one from the configuration file. */
+/**
+ * Tests that a server that is changed or added at run time behaves like one from the configuration
+ * file.
+ */
 final class ServerReuseTest extends ControllerFixture {
     private static String request(Socket client, String headers) throws IOException {
         client.getOutputStream()

@@ -16,8 +16,8 @@ import registry.api.json.GoDuration;
 import registry.api.json.Json;
 
 /**
- * An agent that speaks the blocking queries of {@code /v1/health/service} and {@code
- * /v1/catalog/services}, on a port that stays its own while it is away.
+ * A fake agent that supports blocking queries on {@code /v1/health/service} and {@code
+ * /v1/catalog/services}. It uses the same port after a restart.
  */
 public final class StubRegistry implements AutoCloseable {
     private final Map<String, Map<String, String>> services = new HashMap<>();
@@ -40,7 +40,7 @@ public final class StubRegistry implements AutoCloseable {
         server.start();
     }
 
-    /** Goes away, with all that wait. */
+    /** Stops the server and aborts all blocking queries. */
     void stop() {
         HttpServer stopped;
         synchronized (this) {
@@ -61,7 +61,9 @@ public final class StubRegistry implements AutoCloseable {
         return requests;
     }
 
-    /** Registers an instance that passes; address and id as they are, hostile or not. */
+    /**
+     * Registers a passing instance. The ID and address are not validated, so they can be malicious.
+     */
     synchronized void put(String service, String id, String address, long port) {
         putRaw(
                 service,
@@ -105,7 +107,7 @@ public final class StubRegistry implements AutoCloseable {
                         .formatted(id, service, port, check, status));
     }
 
-    /** Lists the service, as if an instance had the tag. */
+    /** Adds the service to the catalog's service list with the given tag. */
     synchronized void tag(String service, String tag) {
         tags.put(service, tag);
         changed();
@@ -121,7 +123,7 @@ public final class StubRegistry implements AutoCloseable {
         changed();
     }
 
-    /** As after a wipe: the index begins anew. */
+    /** Resets the index, as if the cluster had been rebuilt. */
     synchronized void resetIndex() {
         index = 2;
         notifyAll();
@@ -142,7 +144,7 @@ public final class StubRegistry implements AutoCloseable {
         }
         String service = path.replaceFirst(".*/", "");
         if (service.equals("authorize")) {
-            // Without access control.
+            // An agent responds with 401 if ACLs are disabled.
             exchange.sendResponseHeaders(401, -1);
             exchange.close();
             return;

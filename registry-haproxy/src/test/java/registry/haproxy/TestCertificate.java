@@ -13,13 +13,15 @@ import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 
-/** A certificate for {@code localhost} that vouches for itself, made with the JDK's keytool. */
+/** A self-signed certificate for {@code localhost}, generated with the JDK's keytool. */
 public final class TestCertificate {
     private TestCertificate() {}
 
     /**
-     * @param both gets the certificate and its key
-     * @param alone gets the certificate
+     * Generates a certificate and writes it to two PEM files.
+     *
+     * @param bundleFile the file for the certificate and its private key
+     * @param certificateFile the file for the certificate only
      */
     public static void write(Path both, Path alone) throws Exception {
         Path store = both.resolveSibling("store.p12");

@@ -8,7 +8,7 @@ import static org.awaitility.Awaitility.await;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
-/** Counts the requests that HAProxy sends to each subset of a service. */
+/** Tests that count the requests that HAProxy sends to each subset of a service. */
 final class TrafficSplitTest extends ControllerFixture {
     private static final int SAMPLE_SIZE = 200;
 

@@ -43,11 +43,11 @@ final class HaproxyAccessIT {
                 var load = new OpenLoop(site.front(), 100)) {
             for (String left : List.of(SERVICES, "")) {
                 allow(agent, left);
-                Site.await(() -> site.report().contains("the token may not read"));
+                Site.await(() -> site.report().contains("token lacks read permission"));
                 // What is deregistered is served for two seconds.
                 load.runFor(Duration.ofMillis(2500));
                 allow(agent, SERVICES + NODES);
-                Site.await(() -> !site.report().contains("the token may not read"));
+                Site.await(() -> !site.report().contains("token lacks read permission"));
             }
             assertThat(load.stop().failures()).as(site.logs()).isEmpty();
         }

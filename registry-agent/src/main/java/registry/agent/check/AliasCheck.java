@@ -4,13 +4,19 @@ import java.util.List;
 import java.util.function.Predicate;
 import registry.api.HealthCheck;
 
-/** A check whose state is that of another service or node: the worst of its checks. */
+/**
+ * The evaluation of an alias check, which mirrors the worst status among the checks of another
+ * service or node.
+ */
 public final class AliasCheck {
     private AliasCheck() {}
 
     /**
-     * Returns the result for the given checks of the target node.
+     * Computes the result of an alias check from the checks of the target node. Node-level checks
+     * always count.
      *
+     * @param service the ID of the aliased service, or an empty string to alias the node
+     * @param exists whether the aliased service is registered on the node
      * @param isReadable whether the output may include the name and output of a failing check
      */
     public static CheckResult judge(

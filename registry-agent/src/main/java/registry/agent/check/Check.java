@@ -5,11 +5,15 @@ import java.util.Optional;
 import registry.rpc.ServerClient;
 
 /**
- * Runs one check and blocks until it has a result. A failure is a result, not an exception. Its
- * components are the members of a definition that no other kind of check has.
+ * One type of health check. The components of an implementing record are the fields of the check
+ * definition that are specific to that type.
  */
 public interface Check {
-    /** What all checks are given; {@code maxBytes} of output are kept. */
+    /**
+     * The settings that are common to all check types.
+     *
+     * @param maxBytes the maximum number of output bytes to keep
+     */
     record Context(
             CheckDefinition definition,
             CheckTls.Options tls,
@@ -17,15 +21,20 @@ public interface Check {
             int maxBytes,
             ServerClient servers) {}
 
-    /** Ends within the timeout plus a moment; an interrupt ends it early. */
+    /**
+     * Runs the check once and blocks until it has a result, normally for little more than the
+     * timeout. A failure is returned as a result and not thrown.
+     *
+     * @throws InterruptedException if the thread is interrupted, which aborts the check
+     */
     CheckResult run(Context context) throws InterruptedException;
 
-    /** The timeout where the definition has none. */
+    /** Returns the timeout to use if the definition does not set one. */
     default Duration usualTimeout() {
         return Duration.ofSeconds(10);
     }
 
-    /** Why it can't be run anywhere. */
+    /** Returns the reason why the definition is invalid, or an empty result if it is valid. */
     default Optional<String> fault() {
         return Optional.empty();
     }

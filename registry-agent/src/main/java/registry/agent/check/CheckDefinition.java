@@ -15,16 +15,18 @@ import registry.api.compat.InheritsFields;
 import registry.api.json.Json;
 
 /**
- * A check as a file, a flag or the API defines it. The components have the names of Consul's
- * members. Missing text is empty, a missing duration null. The form {@code script} of Consul 0.3
- * arrives as {@code args} {@code ["/bin/sh","-c",SCRIPT]}.
+ * A health check definition from a configuration file, a flag or the API. The components are named
+ * after Consul's JSON fields. A missing string is empty, and a missing or zero duration is null.
+ * The legacy {@code script} field of Consul 0.3 is converted to the {@code args} {@code
+ * ["/bin/sh","-c",SCRIPT]}.
  *
- * @param id empty: derived by {@code LocalState}
- * @param status initial status, empty: critical
- * @param h2pingUseTls true unless the definition says otherwise
- * @param failuresBeforeWarning 0: as {@code failuresBeforeCritical}
- * @param outputMaxSize bytes of output kept, 0: the agent's default
- * @param kindMembers the members that only the {@link Check} of one kind reads, those with a value
+ * @param id the check ID; if empty, {@code LocalState} derives one
+ * @param status the initial status; critical if empty
+ * @param h2pingUseTls whether an H2PING check uses TLS; true by default
+ * @param failuresBeforeWarning the number of consecutive failures before the status becomes
+ *     warning; 0 means the same as {@code failuresBeforeCritical}
+ * @param outputMaxSize the maximum number of output bytes to keep, or 0 for the agent's default
+ * @param kindMembers the non-empty JSON fields that are specific to one {@link Check} type
  */
 public record CheckDefinition(
         @JsonAlias("CheckID") String id,
@@ -78,8 +80,8 @@ public record CheckDefinition(
     }
 
     /**
-     * Returns an alias check that reads its target with the given token, unless it has a token of
-     * its own. Other checks need no token and are returned unchanged.
+     * Returns a copy of an alias check that reads its target with the given token. Returns this
+     * definition unchanged if it already has a token or is not an alias check.
      */
     public CheckDefinition withAliasToken(String secret) {
         return isAlias() && token.isEmpty() ? copy(id, name, serviceId, secret) : this;
@@ -111,7 +113,10 @@ public record CheckDefinition(
                 kindMembers);
     }
 
-    /** The type of its {@link CheckKind}; empty for a check that only keeps a state. */
+    /**
+     * Returns the type of the matching {@link CheckKind}, or an empty string for a check that only
+     * stores a status.
+     */
     public String type() {
         CheckKind kind = CheckKind.of(this, CheckKind.ALL);
         return kind == null ? "" : kind.type();
@@ -134,7 +139,7 @@ public record CheckDefinition(
         return !aliasNode.isEmpty() || !aliasService.isEmpty();
     }
 
-    /** True when it runs a program of the node: governed by {@code enable_script_checks}. */
+    /** Returns whether the check runs a command, which requires {@code enable_script_checks}. */
     @JsonIgnore
     public boolean isScript() {
         return !args.isEmpty();

@@ -8,19 +8,19 @@ import registry.api.HealthCheckDefinition;
 import registry.api.json.Json;
 
 /**
- * A kind of check.
+ * A type of health check, such as HTTP or TTL.
  *
- * @param type the word that the API shows
- * @param hasInterval whether its definition needs an interval
- * @param matches whether a definition asks for it
- * @param check what runs; null when nothing does, or not here
+ * @param type the name that the API shows
+ * @param hasInterval whether a definition of this type requires an interval
+ * @param matches a test for whether a definition has the fields of this type
+ * @param check the implementation, or null if {@link CheckScheduler} does not run this type
  */
 public record CheckKind(
         String type,
         boolean hasInterval,
         Predicate<CheckDefinition> matches,
         @Nullable Class<? extends Check> check) {
-    /** In the order of precedence: the first that a definition asks for counts. */
+    /** All check types in order of precedence. The first type that matches a definition applies. */
     public static final List<CheckKind> ALL =
             List.of(
                     new CheckKind("grpc", GrpcCheck.class),
@@ -34,7 +34,10 @@ public record CheckKind(
                     new CheckKind("h2ping", H2PingCheck.class),
                     new CheckKind("os_service", true, check -> check.has("OSService"), null));
 
-    /** A kind whose definitions say under its own name what is looked at. */
+    /**
+     * Creates a periodic check type whose target is in the field named after the type, such as
+     * {@code tcp}.
+     */
     CheckKind(String type, Class<? extends Check> check) {
         this(type, true, definition -> definition.has(type), check);
     }
@@ -43,7 +46,10 @@ public record CheckKind(
         return definition.isScript() && definition.has("DockerContainerID");
     }
 
-    /** The kind that counts; null for a check that only keeps a state. */
+    /**
+     * Returns the first type that matches the definition, or null for a check that only stores a
+     * status.
+     */
     static @Nullable CheckKind of(CheckDefinition definition, List<CheckKind> kinds) {
         return kinds.stream()
                 .filter(kind -> !kind.hasInterval || definition.hasInterval())
@@ -52,14 +58,20 @@ public record CheckKind(
                 .orElse(null);
     }
 
-    /** The type of a check of the catalogue, which other programs run; empty for none. */
+    /**
+     * Returns the type of a check that is registered in the catalog and run by an external tool, or
+     * an empty string if it has none.
+     */
     public static String typeOf(HealthCheckDefinition definition) {
         return definition.equals(HealthCheckDefinition.NONE)
                 ? ""
                 : Json.mapper().convertValue(definition, CheckDefinition.class).type();
     }
 
-    /** What is wrong with a definition of this kind, whatever it looks at. */
+    /**
+     * Validates the type-specific fields of a definition without contacting its target. Returns the
+     * error, or an empty result if they are valid.
+     */
     public static Optional<String> fault(CheckDefinition definition) {
         CheckKind kind = of(definition, ALL);
         return kind == null || kind.check == null

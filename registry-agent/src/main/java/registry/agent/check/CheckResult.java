@@ -2,7 +2,10 @@ package registry.agent.check;
 
 import registry.api.HealthCheck;
 
-/** What a check found; the output is text for people, already cut to the check's limit. */
+/**
+ * The result of one check run. The output is human-readable text that is already truncated to the
+ * check's output limit.
+ */
 public record CheckResult(String status, String output) {
     static CheckResult passing(String output) {
         return new CheckResult(HealthCheck.PASSING, output);

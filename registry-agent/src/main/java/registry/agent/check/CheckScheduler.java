@@ -19,27 +19,29 @@ import registry.common.tls.TlsFiles;
 import registry.rpc.ServerClient;
 
 /**
- * Runs checks at their intervals, each on a virtual thread of its own. A check's next run is an
- * interval after the end of its last one, so that it never overlaps itself.
+ * The scheduler that runs each periodic check on a separate virtual thread. The interval is
+ * measured from the end of the previous run, so runs of one check never overlap.
  */
 public final class CheckScheduler {
     private static final Logger log = LoggerFactory.getLogger(CheckScheduler.class);
     private static final Duration MIN_INTERVAL = Duration.ofSeconds(1);
 
     /**
-     * First runs are spread over at least this, and over so much more as there are checks waiting
-     * for theirs.
+     * The minimum range of the random delay (jitter) before a check's first run. With many checks
+     * waiting for their first run, the range is {@link #JITTER_PER_CHECK} for each of them.
      */
     private static final Duration MIN_SPREAD = Duration.ofMillis(100);
 
     private static final Duration SPREAD_PER_CHECK = Duration.ofMillis(2);
 
-    /** A check that is being done again and again, until it is stopped. */
+    /** A handle for a check that runs until it is stopped. */
     public interface Job {
-        /** Nothing is reported afterwards, unless it is under way already. */
+        /** Stops the check. A result that is already being reported may still be delivered. */
         void stop();
 
-        /** Runs it before its time; false when it has no interval. */
+        /**
+         * Triggers a run ahead of schedule. Returns false if the check is not run at an interval.
+         */
         default boolean runNow() {
             return false;
         }
@@ -53,7 +55,11 @@ public final class CheckScheduler {
     private final AtomicInteger waitingForFirstRun = new AtomicInteger();
     private final Set<Thread> threads = ConcurrentHashMap.newKeySet();
 
-    /** Of a check that does not say itself {@code outputMaxSize} bytes of output are kept. */
+    /**
+     * Creates a scheduler.
+     *
+     * @param outputMaxSize the output limit in bytes for checks that do not set one
+     */
     public CheckScheduler(
             List<CheckKind> kinds, RandomGenerator random, int outputMaxSize, TlsFiles tls) {
         this.kinds = kinds;
@@ -69,12 +75,13 @@ public final class CheckScheduler {
     }
 
     /**
-     * Starts a check that is run at an interval, or an alias of another node. The listener receives
-     * each result that counts, on a virtual thread: {@code success_before_passing}, {@code
-     * failures_before_warning} and {@code failures_before_critical} hold back the others.
+     * Starts a periodic check or an alias check of another node.
      *
-     * @param confined whether it does not reach link-local addresses
-     * @param servers used by an alias check to read the checks of another node
+     * @param restricted whether to block connections to link-local and cloud metadata addresses
+     * @param servers the client with which an alias check reads the checks of another node
+     * @param listener the consumer of results, which is called on the check's virtual thread.
+     *     Results are suppressed until they reach the threshold in {@code success_before_passing},
+     *     {@code failures_before_warning} or {@code failures_before_critical}.
      */
     public Job start(
             CheckDefinition definition,
@@ -92,8 +99,9 @@ public final class CheckScheduler {
     }
 
     /**
-     * The first run is soon, because the state is unknown. When thousands of checks start together
-     * they are spread, or all of them would be late: so many {@code others} wait for theirs.
+     * Returns the random delay before a check's first run. The delay is short because the status is
+     * still unknown. It grows with the number of waiting checks, up to the interval, so that
+     * thousands of checks do not all run at once.
      */
     Duration firstPause(int others, Duration interval) {
         long spread = SPREAD_PER_CHECK.multipliedBy(others).toNanos();
@@ -101,7 +109,10 @@ public final class CheckScheduler {
                 random.nextLong(Math.clamp(spread, MIN_SPREAD.toNanos(), interval.toNanos())));
     }
 
-    /** Waits for running checks: stopped ones still kill the processes that they started. */
+    /**
+     * Waits up to the timeout for the check threads to exit. A stopped check may still be killing
+     * the processes that it started.
+     */
     public void awaitStopped(Duration limit) throws InterruptedException {
         long until = System.nanoTime() + limit.toNanos();
         for (Thread runner : threads) {
@@ -134,7 +145,7 @@ public final class CheckScheduler {
         private final Consumer<CheckResult> listener;
         private final Thread thread;
 
-        /** Has a permit when a run was asked for before its time. */
+        /** A signal that has a permit when an early run has been requested. */
         private final Semaphore wanted = new Semaphore(0);
 
         private int successes;
@@ -177,7 +188,7 @@ public final class CheckScheduler {
                     pause(interval);
                 }
             } catch (InterruptedException e) {
-                // Stopped.
+                // The check was stopped.
             } finally {
                 threads.remove(thread);
             }
@@ -203,7 +214,8 @@ public final class CheckScheduler {
         }
 
         /**
-         * Runs the check. An unexpected exception is a failure, so a stale status cannot persist.
+         * Runs the check. An unexpected exception produces a critical result, so that a stale
+         * status cannot persist.
          */
         private CheckResult runCheck() throws InterruptedException {
             try {
@@ -217,7 +229,10 @@ public final class CheckScheduler {
             }
         }
 
-        /** What the result means after those before it; null: nothing yet. */
+        /**
+         * Applies the success and failure thresholds. Returns the result to report, or null if no
+         * threshold has been reached.
+         */
         private @Nullable CheckResult settled(CheckResult result) {
             boolean failed = result.status().equals(HealthCheck.CRITICAL);
             successes = failed ? 0 : successes + 1;
@@ -232,7 +247,7 @@ public final class CheckScheduler {
                 return CheckResult.warning(result.output());
             }
             log.debug(
-                    "check result is held back: check={} status={} successes={} failures={}",
+                    "check result is below its threshold: check={} status={} successes={} failures={}",
                     definition.id(),
                     result.status(),
                     successes,
@@ -240,7 +255,10 @@ public final class CheckScheduler {
             return null;
         }
 
-        /** An alias hears of changes by itself, so that nothing can be run. */
+        /**
+         * Requests an early run. Returns false for an alias check, which is driven by a blocking
+         * query.
+         */
         @Override
         public boolean runNow() {
             wanted.release();

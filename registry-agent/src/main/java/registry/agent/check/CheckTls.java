@@ -12,11 +12,16 @@ import javax.net.ssl.StandardConstants;
 import registry.common.net.IpAddresses;
 import registry.common.tls.ClientTls;
 
-/** TLS on top of a connection of a check. */
+/** TLS support for the connections of health checks. */
 public final class CheckTls {
     private CheckTls() {}
 
-    /** Whom a certificate has to come from, and what it must name; empty for the host. */
+    /**
+     * The TLS settings of a check.
+     *
+     * @param serverName the name to send with SNI and to verify, or an empty string to use the
+     *     target host
+     */
     public record Options(ClientTls tls, String serverName) {}
 
     /**
@@ -31,7 +36,10 @@ public final class CheckTls {
         }
     }
 
-    /** Shakes hands within the time; both sockets are the caller's to close. */
+    /**
+     * Performs a TLS handshake on a connected socket, using the timeout for each read. The caller
+     * must close both sockets.
+     */
     static Socket wrap(
             Socket plain, String host, Options options, Duration timeout, String... protocols)
             throws IOException {

@@ -17,10 +17,11 @@ import registry.common.tls.ClientTls;
 import registry.common.util.ByteArrays;
 
 /**
- * Runs a program inside of a container, with the API of Docker, which podman has, too. Its exit
- * status counts as that of a {@link ScriptCheck}; a container that does not run is critical.
+ * A check that runs a command inside a container through the Docker API, which Podman also
+ * provides. The exit status is interpreted as in {@link ScriptCheck}. The check is critical if the
+ * container is not running.
  *
- * @param shell means nothing: {@code args} are run as they stand. Source: Consul 1.9.8
+ * @param shell ignored, because {@code args} is executed directly, as in Consul 1.9.8
  */
 public record DockerCheck(String dockerContainerId, String shell) implements Check {
     private static final URI ENGINE =
@@ -59,7 +60,8 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
         } catch (SocketTimeoutException e) {
             return ScriptCheck.timedOut(with.timeout(), output, with.maxBytes());
         } catch (IOException e) {
-            return CheckResult.critical("docker at " + engine + ": " + e.getMessage());
+            return CheckResult.critical(
+                    "failed to run check through Docker at " + engine + ": " + e.getMessage());
         }
     }
 
@@ -70,7 +72,10 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
         return Json.tree(answer.body());
     }
 
-    /** Output comes in frames: the kind, three zeros, the length, and so many bytes. */
+    /**
+     * A decoder for Docker's multiplexed output stream. Each frame consists of the stream type,
+     * three zero bytes, a four-byte length, and the payload.
+     */
     private static final class Frames extends OutputStream {
         private final OutputTail output;
         private byte[] head = ByteArrays.NONE;

@@ -14,7 +14,7 @@ import registry.common.net.PercentEncoding;
 import registry.common.util.ByteArrays;
 
 /**
- * Calls {@code grpc.health.v1.Health/Check} on a new connection. The check passes if the call
+ * A check that calls {@code grpc.health.v1.Health/Check} on a new connection. It passes if the call
  * succeeds and the status is SERVING, and is critical otherwise. Sources:
  * grpc.io/docs/guides/health-checking and doc/PROTOCOL-HTTP2.md in the gRPC repository.
  *
@@ -23,7 +23,10 @@ import registry.common.util.ByteArrays;
 record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
     private static final String CONTENT_TYPE = "application/grpc";
 
-    /** A message is preceded by a compression flag (1 byte) and its length (4 bytes). */
+    /**
+     * The size of the prefix before each message: a compression flag (1 byte) and the length (4
+     * bytes).
+     */
     private static final int MESSAGE_PREFIX_BYTES = 5;
 
     private static final int SERVICE_FIELD = 1;

@@ -2,7 +2,7 @@ package registry.agent.check;
 
 import java.io.IOException;
 
-/** Passes when an HTTP/2 server acknowledges a PING frame. */
+/** A check that passes if an HTTP/2 server acknowledges a PING frame. */
 record H2PingCheck(String h2ping) implements Check {
     @Override
     public CheckResult run(Context with) throws InterruptedException {

@@ -55,7 +55,7 @@ final class Http2Connection implements AutoCloseable {
     /** The default of SETTINGS_MAX_FRAME_SIZE, which this client does not raise. */
     private static final int MAX_FRAME_BYTES = 16 << 10;
 
-    /** The limit for a header block and for the body. */
+    /** The maximum size of a header block, and of the body. */
     private static final int MAX_CONTENT_BYTES = 256 << 10;
 
     /**
@@ -104,7 +104,10 @@ final class Http2Connection implements AutoCloseable {
         this.deadline = deadline;
     }
 
-    /** Connects to {@code host:port}; nothing is sent yet but what TLS needs. */
+    /**
+     * Connects to {@code host:port} and performs the TLS handshake if requested. No HTTP/2 data is
+     * sent yet.
+     */
     static Http2Connection connect(String address, boolean useTls, Check.Context with)
             throws IOException, InterruptedException {
         Duration timeout = with.timeout();
@@ -172,7 +175,8 @@ final class Http2Connection implements AutoCloseable {
     private Frame readResponseFrame() throws IOException {
         while (true) {
             Frame frame = read();
-            // A server that shuts down still responds on all streams up to the one that it names.
+            // After a GOAWAY, the server still responds on all streams up to the last stream ID in
+            // the frame.
             if (frame.type == GOAWAY && (frame.intAt(0) & Integer.MAX_VALUE) < REQUEST_STREAM) {
                 throw goAway(frame);
             }
@@ -274,11 +278,11 @@ final class Http2Connection implements AutoCloseable {
         socket.close();
     }
 
-    /** The reason why there was no answer, with Go's text. */
+    /** Returns the check output for an I/O error, using Go's wording for a timeout. */
     static String reason(IOException e) {
         return switch (e) {
             case InterruptedIOException _ -> "context deadline exceeded";
-            case EOFException _ -> "the server closed the connection without an answer";
+            case EOFException _ -> "the server closed the connection without responding";
             default -> String.valueOf(e.getMessage());
         };
     }

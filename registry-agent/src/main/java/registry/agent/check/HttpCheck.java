@@ -11,8 +11,9 @@ import registry.common.client.Http1RequestEncoder;
 import registry.common.net.GoUrl;
 
 /**
- * Asks a web server: 2xx passes, 429 warns, all else is critical. Follows at most ten redirects,
- * http and https only; the output is the last bytes of the body.
+ * A check that sends an HTTP request. A 2xx status is passing, 429 is a warning, and anything else
+ * is critical. It follows up to ten redirects, to HTTP and HTTPS URLs only. The output includes the
+ * end of the response body.
  */
 record HttpCheck(
         String http,
@@ -30,7 +31,7 @@ record HttpCheck(
     @Override
     public Optional<String> fault() {
         try {
-            // Blanks are escaped when it is sent.
+            // Spaces are valid here, because they are escaped when the request is sent.
             new Http1RequestEncoder(verb(), http.replace(' ', '+')).addAll(header);
             return Optional.empty();
         } catch (ProtocolException e) {
@@ -43,8 +44,8 @@ record HttpCheck(
         all.put("User-Agent", List.of("Consul Health Check"));
         all.put("Accept", List.of("text/plain, text/*, */*"));
         all.putAll(header);
-        // Set by the check itself: each connection carries one request, and the length of the body
-        // is known.
+        // The client controls these headers, because each connection carries one request and the
+        // body length is known.
         all.remove("Connection");
         all.remove("Content-Length");
         all.remove("Transfer-Encoding");
@@ -68,7 +69,8 @@ record HttpCheck(
         } catch (IllegalArgumentException e) {
             return CheckResult.critical(String.valueOf(e.getMessage()));
         } catch (IOException e) {
-            // As in: Get "http://127.0.0.1:1/": dial tcp 127.0.0.1:1: connect: connection refused
+            // Use Go's format, for example: Get "http://127.0.0.1:1/": dial tcp 127.0.0.1:1:
+            // connect: connection refused
             String verb = verb().charAt(0) + verb().substring(1).toLowerCase(Locale.ROOT);
             return CheckResult.critical(verb + " \"" + shown + "\": " + e.getMessage());
         }

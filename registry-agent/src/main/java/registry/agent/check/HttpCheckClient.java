@@ -21,9 +21,9 @@ import registry.common.net.IpAddresses;
 import registry.common.util.ByteArrays;
 
 /**
- * One HTTP/1.1 question on a connection of its own. The JDK's clients would set neither Host nor
- * Connection and keep pools and threads that an agent with thousands of checks has to pay for; this
- * is a socket and a deadline. Source: RFC 9112
+ * A single HTTP/1.1 request (RFC 9112) on a new connection, with an overall deadline. The JDK's
+ * HTTP clients are not used because they do not allow setting {@code Host} or {@code Connection},
+ * and their pools and threads are expensive for an agent with thousands of checks.
  */
 public record HttpCheckClient(
         GoUrl url,
@@ -33,10 +33,18 @@ public record HttpCheckClient(
         CheckTls.Options tls,
         long deadline,
         int maxBytes) {
-    /** A longer answer is enough to judge the server; the rest is not read. */
+    /**
+     * The number of body bytes after which reading stops. The check result depends only on the
+     * status.
+     */
     private static final long MAX_BODY_BYTES = 1 << 20;
 
-    /** {@code status} is code and reason as sent, {@code location} empty when there is none. */
+    /**
+     * An HTTP response.
+     *
+     * @param status the status code and reason phrase as the server sent them
+     * @param location the {@code Location} header, or an empty string
+     */
     public record Answer(int code, String status, String location, String body) {
         boolean isRedirect() {
             return !location.isEmpty()
@@ -47,7 +55,11 @@ public record HttpCheckClient(
         }
     }
 
-    /** Errors have the reason as Go's client words it. */
+    /**
+     * Sends the request and blocks until the response has been read or the deadline has passed.
+     *
+     * @throws IOException if the request fails, with the wording of Go's HTTP client where possible
+     */
     public Answer run() throws IOException, InterruptedException {
         return run(ProxyEnvironment.OF_ENVIRONMENT);
     }
@@ -72,7 +84,8 @@ public record HttpCheckClient(
                                 : connect(proxy, host, secure);
                 Socket socket =
                         secure ? CheckTls.wrap(plain, host, tls, left(), "http/1.1") : plain) {
-            // A write has no timeout, and the server may read nothing.
+            // Write on another thread, because socket writes have no timeout and the server may
+            // not be reading.
             Thread.startVirtualThread(() -> send(socket, request));
             var in = new BufferedInputStream(new DeadlineInputStream(socket), 2048);
             return answer(in);
@@ -141,7 +154,8 @@ public record HttpCheckClient(
         try {
             socket.getOutputStream().write(request);
         } catch (IOException e) {
-            // Reading fails too, or the server has answered without reading all.
+            // Either the read fails as well, or the server has responded without reading the whole
+            // request.
         }
     }
 
@@ -192,13 +206,15 @@ public record HttpCheckClient(
                     output.write(buffer, n);
                 }
             } catch (IOException e) {
-                // The status counts: the body may be a stream without an end.
+                // Only the status determines the result. The body may be an endless stream.
             }
         }
         return new Answer(code, response.status(), response.field("Location"), output.text());
     }
 
-    /** Reads of a socket that end at the exchange's deadline, however slowly the bytes drip. */
+    /**
+     * A socket input stream that enforces the request deadline, even if data keeps arriving slowly.
+     */
     private final class DeadlineInputStream extends InputStream {
         private final Socket socket;
         private final InputStream in;

@@ -7,7 +7,7 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
-/** Keeps the last bytes of a stream, however long it is. Safe for a writer and a reader. */
+/** A buffer that keeps only the last bytes of a stream of any length. This class is thread-safe. */
 public final class OutputTail {
     private final int limit;
 
@@ -21,7 +21,10 @@ public final class OutputTail {
         this.limit = limit;
     }
 
-    /** Reads on a thread of its own, until all programs that have the pipe have ended. */
+    /**
+     * Starts and returns a virtual thread that reads the stream to its end. A pipe ends only when
+     * every process has closed it.
+     */
     public Thread read(InputStream in) {
         return Thread.ofVirtual()
                 .start(() -> {
@@ -31,7 +34,7 @@ public final class OutputTail {
                             write(buffer, n);
                         }
                     } catch (IOException e) {
-                        // The program was killed, and its pipe with it.
+                        // The pipe was closed because the process was killed.
                     }
                 });
     }
@@ -56,7 +59,10 @@ public final class OutputTail {
         return total;
     }
 
-    /** The kept bytes as text; a character that was cut in half at the front is dropped. */
+    /**
+     * Returns the retained bytes as UTF-8 text, without a leading character that was cut by the
+     * limit.
+     */
     public synchronized String text() {
         byte[] last = last();
         int start = 0;

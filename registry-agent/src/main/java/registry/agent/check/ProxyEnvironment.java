@@ -12,7 +12,7 @@ import registry.common.net.IpAddresses;
 import registry.common.net.IpNetwork;
 
 /**
- * The proxies that the environment names, and the servers that are asked without one. Source:
+ * The proxy settings from {@code HTTP_PROXY}, {@code HTTPS_PROXY} and {@code NO_PROXY}. Source:
  * pkg.go.dev/golang.org/x/net/http/httpproxy
  */
 record ProxyEnvironment(String http, String https, List<String> exceptions) {
@@ -32,7 +32,10 @@ record ProxyEnvironment(String http, String https, List<String> exceptions) {
                 : value;
     }
 
-    /** The proxy on the way to a server; null for none, as for this machine. */
+    /**
+     * Returns the proxy for a URL, or null to connect directly. Loopback addresses and {@code
+     * localhost} are never proxied.
+     */
     @Nullable GoUrl towards(GoUrl server) {
         String proxy = server.scheme().equals("https") ? https : http;
         String host = server.host().toLowerCase(Locale.ROOT);

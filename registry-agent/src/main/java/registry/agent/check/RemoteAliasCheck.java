@@ -13,8 +13,8 @@ import registry.server.catalog.CatalogEndpoint;
 import registry.server.health.HealthEndpoint;
 
 /**
- * An alias of another node or of a service there. A run ends when the checks of that node have
- * changed since the last one.
+ * An alias check for another node or for a service on it. Each run is a blocking query that returns
+ * when the checks of that node change or the wait time expires.
  */
 final class RemoteAliasCheck implements Check {
     private static final Duration HOLD = Duration.ofMinutes(5);

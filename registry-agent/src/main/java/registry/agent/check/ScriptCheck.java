@@ -15,21 +15,21 @@ import registry.common.os.DiskIo;
 import registry.common.os.HostEnvironment;
 
 /**
- * Runs a program of the node: exit status 0 passes, 1 warns, all else is critical; the output is
- * what it wrote, the last bytes of it. The program is the leader of its own session, so that one
- * that hangs is killed together with all it started.
+ * A check that runs a local command. Exit status 0 is passing, 1 is a warning, and anything else is
+ * critical. The output is the end of the command's stdout and stderr. The command runs in a new
+ * session, so that it can be killed together with its child processes if it times out.
  */
 public record ScriptCheck() implements Check {
     private static final Logger log = LoggerFactory.getLogger(ScriptCheck.class);
     private static final File NOTHING = new File("/dev/null");
 
     /**
-     * Of util-linux; without it only descendants can be found and killed, not those that a dead
-     * parent left behind.
+     * Whether {@code setsid} from util-linux is available. Without it, only current descendants can
+     * be killed, and not orphaned processes.
      */
     private static final boolean HAS_SETSID = Files.isExecutable(Path.of("/usr/bin/setsid"));
 
-    /** How long the pipe may stay open when the program has ended or was killed. */
+    /** How long to wait for the output pipe to close after the process has exited or was killed. */
     private static final Duration LAST_WORDS = Duration.ofSeconds(1);
 
     @Override
@@ -54,7 +54,8 @@ public record ScriptCheck() implements Check {
         Thread reader = output.read(process.getInputStream());
         try {
             boolean ended = process.waitFor(timeout.toNanos(), TimeUnit.NANOSECONDS);
-            // It has answered when it ends; a child that it left behind must not keep our pipe.
+            // The result is known once the process exits. Kill any child process that still holds
+            // the pipe open.
             if (ended && !reader.join(LAST_WORDS)) {
                 killGroup(process);
             }
@@ -99,7 +100,13 @@ public record ScriptCheck() implements Check {
                 .start();
     }
 
-    /** The path of the program; setsid would only report that something failed. */
+    /**
+     * Returns the path of an executable, searching {@code PATH} if the name contains no slash.
+     * Resolving it in advance gives a precise error, whereas {@code setsid} would only report a
+     * generic failure.
+     *
+     * @throws IOException with Go's message if the file does not exist or is not executable
+     */
     public static String resolve(String program) throws IOException {
         if (program.contains("/")) {
             Path path = Path.of(program);
@@ -128,7 +135,7 @@ public record ScriptCheck() implements Check {
                 : "Captured " + maxBytes + " of " + output.total() + " bytes\n...\n" + text;
     }
 
-    /** Kills the session's first process group, and all that descends from the process. */
+    /** Kills the process, its process group, and all of its descendants. */
     private static void killGroup(Process process) {
         List<ProcessHandle> family = process.descendants().toList();
         if (HAS_SETSID) {
@@ -138,7 +145,9 @@ public record ScriptCheck() implements Check {
                         .redirectOutput(NOTHING)
                         .start();
             } catch (IOException e) {
-                log.warn("the process group of a hung check can't be killed: {}", e.getMessage());
+                log.warn(
+                        "failed to kill process group of script check: error=\"{}\"",
+                        e.getMessage());
             }
         }
         family.forEach(ProcessHandle::destroyForcibly);

@@ -8,7 +8,10 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The system's clocks and one platform thread that waits for all timers. */
+/**
+ * The {@link Timers} implementation that uses the system clocks and runs all timer tasks on one
+ * platform thread.
+ */
 public final class SystemTimers implements Timers {
     private static final Logger log = LoggerFactory.getLogger(SystemTimers.class);
 
@@ -46,7 +49,7 @@ public final class SystemTimers implements Timers {
         try {
             task.run();
         } catch (RuntimeException e) {
-            log.error("a timer's task failed", e);
+            log.error("timer task failed unexpectedly", e);
         }
     }
 

@@ -5,7 +5,10 @@ import java.net.Socket;
 import java.net.SocketTimeoutException;
 import registry.common.net.HostPort;
 
-/** Passes when something accepts a connection, and shakes hands when it is to speak TLS. */
+/**
+ * A check that passes if a TCP connection can be established and, with {@code tcpUseTls}, the TLS
+ * handshake succeeds.
+ */
 record TcpCheck(String tcp, boolean tcpUseTls) implements Check {
     @Override
     public CheckResult run(Context with) throws InterruptedException {

@@ -25,12 +25,14 @@ import java.util.stream.Stream;
 import registry.common.net.IpAddresses;
 import registry.common.net.IpNetwork;
 
-/** Opens TCP connections with a timeout; errors have the form that users of Consul know. */
+/**
+ * A helper that opens TCP connections with a timeout and reports errors in Go's wording, as Consul
+ * does.
+ */
 final class TcpDialer {
     /**
-     * The system's resolver blocks its thread for any length of time. On a virtual thread it would
-     * block one of the few carrier threads, so it runs on platform threads, which end when they are
-     * idle.
+     * The thread pool for DNS lookups. The system resolver can block indefinitely, which would pin
+     * one of the few carrier threads if it ran on a virtual thread. Idle threads exit.
      */
     private static final ExecutorService RESOLVER =
             new ThreadPoolExecutor(
@@ -42,7 +44,10 @@ final class TcpDialer {
                     Thread.ofPlatform().name("check-resolver").daemon(true).factory(),
                     new ThreadPoolExecutor.DiscardPolicy());
 
-    /** Where clouds give the credentials of a machine to whatever program on it asks. */
+    /**
+     * The link-local and cloud metadata networks, where any local process can obtain the host's
+     * credentials.
+     */
     private static final List<IpNetwork> METADATA =
             Stream.of(
                             "169.254.0.0/16",
@@ -62,7 +67,11 @@ final class TcpDialer {
 
     private TcpDialer() {}
 
-    /** Runs a check that does not reach link-local addresses, by whatever name or redirect. */
+    /**
+     * Runs a check with connections to link-local and cloud metadata addresses blocked, including
+     * those reached through a host name or a redirect. This prevents server-side request forgery
+     * (SSRF).
+     */
     static CheckResult confined(Check check, Check.Context with) throws InterruptedException {
         return ScopedValue.where(CONFINED, true).call(() -> check.run(with));
     }
@@ -78,8 +87,8 @@ final class TcpDialer {
      * Connects to the first address that accepts. The next attempt starts when one fails or after
      * {@link #FALLBACK_DELAY}, so an unresponsive address cannot use up the timeout (RFC 8305).
      *
-     * @param deadline in terms of {@link System#nanoTime}
-     * @throws IOException the first failure, if all attempts fail
+     * @param deadline the deadline as a {@link System#nanoTime} value
+     * @throws IOException with the first failure, if all attempts fail
      */
     static Socket connect(List<InetAddress> addresses, int port, long deadline)
             throws IOException, InterruptedException {
@@ -129,15 +138,20 @@ final class TcpDialer {
         }
     }
 
-    /** The addresses of a host that the check may reach; there is at least one. */
+    /**
+     * Resolves a host and returns the addresses that the check may connect to. The result is never
+     * empty.
+     *
+     * @throws IOException if the lookup fails or all addresses are blocked
+     */
     static InetAddress[] resolve(String network, String host, Duration timeout)
             throws IOException, InterruptedException {
         return reached(network, lookUp(network, host, timeout));
     }
 
     /**
-     * Refuses a host whose addresses a confined check may not reach through a proxy either. A name
-     * that only the proxy knows is the proxy's business.
+     * Throws if a restricted check must not reach the host, which also applies through a proxy. A
+     * name that cannot be resolved locally is left to the proxy.
      */
     static void checkReach(String host, Duration timeout) throws IOException, InterruptedException {
         if (CONFINED.isBound()) {
@@ -161,8 +175,9 @@ final class TcpDialer {
                         .toArray(InetAddress[]::new);
         if (reached.length == 0) {
             throw new IOException(
-                    "dial %s: %s is a link-local address or gives out credentials, which checks from the API reach only with enable_link_local_checks"
-                            .formatted(network, IpAddresses.shortest(all[0])));
+                    "dial %s: %s is a link-local address or a cloud metadata address; set "
+                            + "enable_link_local_checks to allow it for checks registered through the"
+                            + " API".formatted(network, IpAddresses.shortest(all[0])));
         }
         return reached;
     }
@@ -174,7 +189,7 @@ final class TcpDialer {
             return new InetAddress[] {InetAddress.ofLiteral(host)};
         }
         if (host.matches("[0-9.]+")) {
-            // To the system's resolver 127.1 is an address; to Go and to people it is a name.
+            // The system resolver treats 127.1 as an IP address, but Go treats it as a host name.
             throw new IOException(failed + "no such host");
         }
         var lookup = new FutureTask<>(() -> InetAddress.getAllByName(host));
@@ -191,7 +206,7 @@ final class TcpDialer {
         }
     }
 
-    /** Go's text for an error of a Java socket. */
+    /** Translates a socket exception to the equivalent Go error message. */
     static String reason(IOException e) {
         return switch (e) {
             case SocketTimeoutException _ -> "i/o timeout";

@@ -3,20 +3,29 @@ package registry.agent.check;
 import java.time.Duration;
 import java.time.Instant;
 
-/** Time as checks and anti-entropy see it: the system's, or a hand-driven one in tests. */
+/**
+ * The clocks and timers for health checks and anti-entropy. Tests substitute a manually advanced
+ * implementation.
+ */
 public interface Timers extends AutoCloseable {
     interface Timer {
-        /** It won't happen, unless it is happening already. */
+        /** Cancels the task unless it has already started. */
         void cancel();
     }
 
-    /** Nanoseconds that only grow, for measuring; see {@link System#nanoTime}. */
+    /**
+     * Returns a monotonic time in nanoseconds for measuring durations, like {@link
+     * System#nanoTime}.
+     */
     long nanos();
 
-    /** The wall clock: for people, and for what has to outlive this process. */
+    /** Returns the wall-clock time, for display and for timestamps that outlive this process. */
     Instant now();
 
-    /** Runs the task once, after the delay, on the one timer thread: it must not block. */
+    /**
+     * Schedules a task to run once after the delay. The task must not block, because all tasks
+     * share one thread.
+     */
     Timer after(Duration delay, Runnable task);
 
     @Override

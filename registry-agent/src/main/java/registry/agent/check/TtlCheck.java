@@ -4,12 +4,12 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 
 /**
- * Turns critical when no report has arrived for longer than the TTL. A report costs one write to
- * memory: the timer compares with the deadline when it fires, and waits again if the deadline has
- * moved.
+ * A check that becomes critical if it is not updated within its TTL. An update only moves the
+ * deadline and does not reschedule the timer. When the timer fires, it waits again if the deadline
+ * has moved. This class is thread-safe.
  */
 public final class TtlCheck implements CheckScheduler.Job {
-    /** How the output of a check begins that was silent for too long. */
+    /** The prefix of the output of a check whose TTL has expired. */
     public static final String SILENT = "TTL expired";
 
     private final Duration ttl;
@@ -28,7 +28,12 @@ public final class TtlCheck implements CheckScheduler.Job {
     @GuardedBy("this")
     private boolean stopped;
 
-    /** {@code expired} is called on the timer thread after each silence, and must not block. */
+    /**
+     * Creates a check whose TTL starts with the first call to {@link #reset}.
+     *
+     * @param onExpired the callback for each expiry, which runs on the timer thread and must not
+     *     block
+     */
     public TtlCheck(Duration ttl, Timers timers, Runnable expired) {
         this.ttl = ttl;
         this.timers = timers;
@@ -36,7 +41,9 @@ public final class TtlCheck implements CheckScheduler.Job {
         this.timer = () -> {};
     }
 
-    /** The text of a check that was silent, after its last output. */
+    /**
+     * Returns the critical result for an expired TTL, including the last output if there was any.
+     */
     public static CheckResult silent(String lastOutput) {
         return CheckResult.critical(
                 lastOutput.isEmpty()

@@ -9,8 +9,8 @@ import java.net.SocketTimeoutException;
 import registry.common.net.HostPort;
 
 /**
- * Sends a datagram of one zero byte and passes unless the machine there refuses it: an answer
- * passes at once, silence when the time is over.
+ * A check that sends a datagram with one zero byte and fails if the port is reported as
+ * unreachable. It passes when a response arrives, or when the timeout expires without one.
  */
 record UdpCheck(String udp) implements Check {
     @Override
@@ -23,7 +23,7 @@ record UdpCheck(String udp) implements Check {
                             TcpDialer.resolve("udp", to.host(), with.timeout())[0], to.port());
             socket.connect(target);
             socket.setSoTimeout(Math.clamp(with.timeout().toMillis(), 1, Integer.MAX_VALUE));
-            // An empty one never leaves Java.
+            // Send one byte, because Java does not transmit an empty datagram here.
             socket.send(new DatagramPacket(new byte[1], 1));
             socket.receive(new DatagramPacket(new byte[1], 1));
             return success;

@@ -1,4 +1,4 @@
-/** Health checks: scheduling, execution, results and their history. */
+/** The health check types and their scheduling. */
 @NullMarked
 package registry.agent.check;
 

@@ -18,12 +18,14 @@ import registry.agent.config.AgentConfig;
 import registry.api.Node;
 
 /**
- * Answers questions for names of one domain from the catalogue. Source: Consul 1.9.8
+ * The authoritative DNS zone for one domain, which answers queries from the catalog. The behavior
+ * follows Consul 1.9.8.
  *
- * @param datacenter that the names belong to, which need not be this agent's
- * @param domain without the last dot, lower case; {@code name} is the same
- * @param hosts finds address records of nodes and instances that were registered with a host name,
- *     and the CNAMEs that lead to them; none for a target without a name
+ * @param datacenter the datacenter whose catalog is read, which may differ from this agent's
+ * @param domain the domain in lowercase, without the trailing dot
+ * @param name the domain as a DNS name
+ * @param hostResolver a function that returns the CNAME and address records for a target that was
+ *     registered with a host name, and an empty list for an IP address
  */
 record AuthoritativeAnswers(
         AgentConfig config,
@@ -37,13 +39,13 @@ record AuthoritativeAnswers(
     private static final String SERVERS = "consul";
 
     /**
-     * A question for a name of the domain.
+     * A query for a name in this domain.
      *
-     * @param depth how many host names led here
+     * @param depth the number of CNAMEs that were followed to reach this name
      */
     record Asked(Name name, int type, ResponseTruncator sizeLimit, DnsPeer client, int depth) {}
 
-    /** What the names of nodes and services end with. */
+    /** Returns {@code DATACENTER.DOMAIN}, the suffix of node and service names. */
     String ofDatacenter() {
         return datacenter + "." + domain;
     }
@@ -75,7 +77,10 @@ record AuthoritativeAnswers(
         return response;
     }
 
-    /** The name exists, but has no records of the requested type. */
+    /**
+     * Returns a NODATA response, which means that the name exists but has no records of the
+     * requested type.
+     */
     ResponseBuilder empty() {
         var response = new ResponseBuilder();
         response.authority.add(soa());
@@ -161,8 +166,9 @@ record AuthoritativeAnswers(
     }
 
     /**
-     * Whether a name without instances has names below it that have: a tag or {@code _tcp} of the
-     * form of RFC 2782, or the last labels of a tag with dots.
+     * Returns whether a name without instances may have names below it, so that the response must
+     * be NODATA and not NXDOMAIN. This applies to an RFC 2782 label such as {@code _tcp}, and to
+     * the last labels of a tag that contains dots.
      */
     private static boolean isParent(String service, String tag, List<DnsInstance> all) {
         return tag.isEmpty()
@@ -172,7 +178,7 @@ record AuthoritativeAnswers(
                         .anyMatch(each -> each.endsWith("." + tag));
     }
 
-    /** What a prepared query finds, in its own order. */
+    /** Answers with the results of a prepared query, preserving their order. */
     private ResponseBuilder prepared(Asked asked, String query) {
         DnsPeer client = asked.client();
         var found = reads.run(query, config.node().name(), client, ofDatacenter());
@@ -194,11 +200,12 @@ record AuthoritativeAnswers(
             counted = Math.min(counted, config.dns().addressLimit());
         }
         int most = Math.min(counted, asked.sizeLimit().fitting(type));
-        // Records are not compared: their hash is computed from their bytes each time.
+        // Deduplicate by key, because a Record recomputes its hash from its wire form on every
+        // call.
         var seen = new HashSet<Object>();
         var random = ThreadLocalRandom.current();
         for (int i = 0; i < chosen.length; i++) {
-            // The next of a random order, where there is none: only as many are drawn as are
+            // Shuffle lazily (Fisher-Yates), so that only as many instances are drawn as are
             // needed.
             int drawn = anyOrder ? i + random.nextInt(chosen.length - i) : i;
             DnsInstance instance = chosen[drawn];
@@ -230,7 +237,7 @@ record AuthoritativeAnswers(
         return response;
     }
 
-    /** Equal for instances with equal answer records. */
+    /** Returns a key that is equal for instances that produce the same answer record. */
     private static Object duplicateKey(int type, DnsInstance instance) {
         if (type == Type.SRV) {
             return List.of(instance.targetName(), instance.port(), instance.weight());
@@ -265,7 +272,7 @@ record AuthoritativeAnswers(
                 instance.targetName());
     }
 
-    // The domain itself
+    // SOA and NS records
 
     private SOARecord soa() {
         AgentConfig.Soa soa = config.dns().soa();

@@ -37,11 +37,13 @@ import registry.server.health.UiEndpoint;
 import registry.server.preparedquery.QueryEndpoint;
 
 /**
- * What DNS reads of the catalogue. What was parsed is kept with its index: while that stands, the
- * answer is the same.
+ * The catalog reads for the DNS interface. Parsed responses are cached and reused for as long as
+ * their index is unchanged.
  */
 final class DnsCatalogCache {
-    /** An entry counts as much as the response that it was parsed from. */
+    /**
+     * The cache capacity. An entry is weighted by the size of the response that it was parsed from.
+     */
     private static final long MAX_CACHED_BYTES = Runtime.getRuntime().maxMemory() / 16;
 
     private record Key(RpcRoute route, String name, String zone) {}
@@ -51,9 +53,9 @@ final class DnsCatalogCache {
     private record QueryAnswer(String service, List<ServiceEntry> nodes, PreparedQuery.Dns dns) {}
 
     /**
-     * What a prepared query found.
+     * The result of a prepared query.
      *
-     * @param ttl of its own, else of the service
+     * @param ttl the query's DNS TTL in seconds, or the service's TTL if the query sets none
      */
     record QueryResult(List<DnsInstance> instances, long ttl) {}
 
@@ -61,7 +63,10 @@ final class DnsCatalogCache {
 
     private static final Duration LIMIT = Duration.ofSeconds(5);
 
-    /** A resolver must not wait long for a datacenter that is away. */
+    /**
+     * The timeout for reads from another datacenter. It is short, so that a resolver does not wait
+     * long for an unreachable datacenter.
+     */
     private static final Duration FAR_LIMIT = Duration.ofSeconds(2);
 
     private final ServerClient serverClient;
@@ -81,8 +86,10 @@ final class DnsCatalogCache {
     private long addressesRead = System.nanoTime();
 
     /**
-     * @param mayWait false for a thread that must not: then only what is in memory is read, and all
-     *     else fails with {@link WouldBlockException}
+     * Creates the cache for the local datacenter.
+     *
+     * @param mayBlock whether reads may wait for a server. If false, a read that cannot be served
+     *     from memory throws {@link WouldBlockException}.
      */
     DnsCatalogCache(ServerClient serverClient, AgentConfig.Dns config, boolean mayWait) {
         this(serverClient, config, mayWait, false);
@@ -96,16 +103,16 @@ final class DnsCatalogCache {
         this.isFar = isFar;
     }
 
-    /** Whether there is another datacenter of that name. */
+    /** Returns whether a remote datacenter with this name is known. */
     boolean isDatacenter(String name) {
         return FailoverServerClient.isKnown(serverClient, name);
     }
 
     /**
-     * Returns when there is no other datacenter of that name.
+     * Confirms with the servers that a datacenter does not exist, and returns normally if they do.
      *
-     * @throws ApiException while there may be one: servers that have just started have not found
-     *     those that are away
+     * @throws ApiException if the datacenter may still exist. Servers that have just started have
+     *     not yet discovered unreachable datacenters.
      */
     void checkUnknown(String datacenter) {
         if (!mayWait) {
@@ -126,7 +133,10 @@ final class DnsCatalogCache {
                 name -> new DnsCatalogCache(serverClient.in(name), config, mayWait, true));
     }
 
-    /** Seconds that answers about a service live: of its name, else of its longest prefix set. */
+    /**
+     * Returns the TTL in seconds for a service: the exact {@code service_ttl} entry, otherwise the
+     * longest matching wildcard entry, otherwise 0.
+     */
     long ttl(String service) {
         String name = service.toLowerCase(Locale.ROOT);
         Duration exact = config.serviceTtl().get(name);
@@ -143,7 +153,7 @@ final class DnsCatalogCache {
                 .toSeconds();
     }
 
-    /** The instances that are not critical. */
+    /** Returns the instances of a service that have no critical check. */
     List<DnsInstance> instances(String service, String zone) {
         ApiResponse reply = ask(HealthEndpoint.SERVICE, service);
         return parsed(
@@ -173,7 +183,7 @@ final class DnsCatalogCache {
         return List.copyOf(all);
     }
 
-    /** Executes a prepared query; an unknown one finds nothing. */
+    /** Executes a prepared query. An unknown query has an empty result. */
     QueryResult run(String query, String node, DnsPeer dnsClient, String zone) {
         Map<String, List<String>> params =
                 Map.of(
@@ -211,12 +221,12 @@ final class DnsCatalogCache {
                 });
     }
 
-    /** Whether a node's name ends with these labels and has more before them. */
+    /** Returns whether any node name ends with a dot followed by {@code labels}. */
     boolean hasNodeBelow(String labels) {
         return isSuffix(labels, nodes().names());
     }
 
-    /** Whether a prepared query's name ends with these labels and has more before them. */
+    /** Returns whether any prepared query name ends with a dot followed by {@code labels}. */
     boolean hasQueryBelow(String labels) {
         ApiResponse reply = ask(QueryEndpoint.LIST, "");
         var names = new ArrayList<String>();
@@ -232,7 +242,7 @@ final class DnsCatalogCache {
                                 true, name.length() - end.length(), end, 0, end.length()));
     }
 
-    /** Names of nodes by their address. */
+    /** Returns the node names by hex-encoded IP address. */
     Map<String, String> nodeAddresses() {
         return nodes().byAddress();
     }
@@ -254,8 +264,9 @@ final class DnsCatalogCache {
     }
 
     /**
-     * Names of services by the addresses that their instances have of their own. One thread reads
-     * all instances, for all that have asked before it began.
+     * Returns the service names by hex-encoded IP address, for instances that have a service
+     * address. This reads all instances, so concurrent calls are coalesced: one read serves every
+     * caller that arrived before it started.
      */
     Map<String, String> serviceAddresses() {
         long asked = System.nanoTime();
@@ -286,7 +297,10 @@ final class DnsCatalogCache {
         }
     }
 
-    /** What was parsed of the same index, or is now. A method's values are of one type. */
+    /**
+     * Returns the cached value if the index is unchanged, and otherwise parses the response and
+     * caches the value. The cast is safe because each route has one value type.
+     */
     @SuppressWarnings("unchecked")
     private <T extends @Nullable Object> T parsed(Key key, ApiResponse reply, Supplier<T> parse) {
         Cached before = cache.get(key);
@@ -294,7 +308,8 @@ final class DnsCatalogCache {
             return (T) before.value();
         }
         T value = parse.get();
-        // Questions for names that do not exist must not fill the memory.
+        // Empty results are not cached, so that queries for nonexistent names cannot fill the
+        // cache.
         if (value != null && !(value instanceof List<?> list && list.isEmpty())) {
             long keyBytes = Strings.heapBytes(key.name()) + Strings.heapBytes(key.zone());
             cache.put(key, new Cached(reply.index(), value), keyBytes + reply.body().length);
@@ -334,7 +349,8 @@ final class DnsCatalogCache {
         }
         try {
             ApiResponse reply = serverClient.call(request, isFar ? FAR_LIMIT : LIMIT);
-            // Questions for names that do not exist must not take the place of others.
+            // Empty responses are not cached, so that queries for nonexistent names cannot evict
+            // useful entries.
             if (mayBeCached && reply.body().length > "[]\n".length()) {
                 lastAnswers.keep(null, serverClient, request, reply);
             }

@@ -14,11 +14,12 @@ import registry.api.ServiceEntry;
 import registry.api.Weights;
 
 /**
- * A healthy instance with everything that can be computed before a question.
+ * A service instance with its DNS data precomputed.
  *
- * @param tags in lower case
- * @param targetName the target of SRV answers
- * @param extras additional records of an SRV answer: addresses of its target, metadata of its node
+ * @param tags the service tags in lowercase
+ * @param targetName the target of its SRV records
+ * @param extras the additional records for an SRV answer: the target's address and the node's
+ *     metadata
  */
 record DnsInstance(
         RecordTarget target,
@@ -30,9 +31,11 @@ record DnsInstance(
         List<Record> extras) {
 
     /**
-     * Null when it is nothing that DNS could name.
+     * Converts a service entry, or returns null if its address is neither an IP address nor a valid
+     * DNS name.
      *
-     * @param zone {@code DATACENTER.DOMAIN}; the node may be in another datacenter
+     * @param zone {@code DATACENTER.DOMAIN}; the datacenter is replaced by that of the node if the
+     *     entry has one
      */
     static @Nullable DnsInstance of(ServiceEntry entry, String zone, long ttl, boolean metaTxt) {
         boolean passing =

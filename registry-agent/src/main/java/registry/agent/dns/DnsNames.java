@@ -12,7 +12,10 @@ import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Name;
 import registry.common.net.IpAddresses;
 
-/** Names from texts and back: labels are bytes, nothing in them is an escape. */
+/**
+ * Conversions between strings and DNS names. Labels are treated as raw bytes, without escape
+ * sequences.
+ */
 final class DnsNames {
     private static final int MAX_LABEL = 63;
     private static final int HEX_V4 = 8;
@@ -21,8 +24,8 @@ final class DnsNames {
     private DnsNames() {}
 
     /**
-     * The name of all labels of all texts, in order; null when it is none: a label that is empty or
-     * too long, or 255 bytes exceeded. Node names may be anything.
+     * Joins the parts into an absolute name. Returns null if a label is empty or too long, or if
+     * the name exceeds 255 bytes. This can happen because node names are not restricted.
      */
     static @Nullable Name of(String... texts) {
         var wire = new ByteArrayOutputStream();
@@ -45,16 +48,20 @@ final class DnsNames {
         }
     }
 
-    /** As {@link #of}, for texts that are valid names. */
+    /**
+     * Joins the parts into an absolute name.
+     *
+     * @throws IllegalArgumentException if the result is not a valid DNS name
+     */
     static Name ofValid(String... texts) {
         Name name = of(texts);
         if (name == null) {
-            throw new IllegalArgumentException("no DNS name: " + String.join(".", texts));
+            throw new IllegalArgumentException("invalid DNS name: " + String.join(".", texts));
         }
         return name;
     }
 
-    /** Labels in lower case, without the root. */
+    /** Returns the labels of an absolute name in lowercase, without the root label. */
     static List<String> labels(Name name) {
         var labels = new ArrayList<String>(name.labels());
         for (int i = 0; i < name.labels() - 1; i++) {
@@ -70,7 +77,9 @@ final class DnsNames {
         return HexFormat.of().formatHex(address);
     }
 
-    /** An address of 8 or 32 hexadecimal digits; null for any other text. */
+    /**
+     * Decodes an IP address from 8 or 32 hexadecimal digits, or returns null for any other string.
+     */
     static byte @Nullable [] unhex(String digits) {
         if (digits.length() != HEX_V4 && digits.length() != HEX_V6) {
             return null;
@@ -83,18 +92,17 @@ final class DnsNames {
     }
 
     /**
-     * A name below {@code in-addr.arpa} or {@code ip6.arpa}.
+     * A reverse lookup name under {@code in-addr.arpa} or {@code ip6.arpa}.
      *
-     * @param digits of the address in hexadecimal; the first ones if the name is not a whole
-     *     address
-     * @param length number of digits of a whole address
+     * @param digits the address in hexadecimal, or only its prefix if the name is incomplete
+     * @param length the number of digits in a complete address
      */
     record Reverse(String digits, int length) {
         boolean isWhole() {
             return digits.length() == length;
         }
 
-        /** Whether an address, in hexadecimal digits, equals the name or is below it. */
+        /** Returns whether a hex-encoded address matches this name or lies under it. */
         boolean covers(String address) {
             return address.length() == length && address.startsWith(digits);
         }
@@ -123,7 +131,10 @@ final class DnsNames {
         return digits.length() > length ? null : new Reverse(digits.toString(), length);
     }
 
-    /** The bytes of an IP address in text; null for a host name. Asks no resolver. */
+    /**
+     * Parses an IP address without a DNS lookup, or returns null if the string is not an IP
+     * address.
+     */
     static byte @Nullable [] address(String text) {
         return IpAddresses.isIp(text) ? InetAddress.ofLiteral(text).getAddress() : null;
     }

@@ -4,14 +4,14 @@ import java.net.Inet4Address;
 import java.net.InetAddress;
 
 /**
- * The client of a question.
+ * The client that sent a DNS query.
  *
- * @param local the address of this machine that the question was sent to
+ * @param local the local address that the query was sent to
  */
 record DnsPeer(InetAddress address, InetAddress local) {
     /**
-     * Whether the client is on this machine or in a private network. Its address may still be
-     * forged, but then the answer goes to a machine of the same networks.
+     * Returns whether the client is on this host or in a private network. The source address may be
+     * spoofed, but the response then still goes only to such a network.
      */
     boolean isNear() {
         if (address.isLoopbackAddress()

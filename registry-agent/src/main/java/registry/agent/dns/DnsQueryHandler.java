@@ -26,8 +26,9 @@ import registry.api.ApiException;
 import registry.rpc.ServerClient;
 
 /**
- * Answers messages, whatever they came through: names of the domain by its {@link
- * AuthoritativeAnswers}, addresses by the catalogue, all else by recursors. Source: Consul 1.9.8
+ * The transport-independent DNS query handler. Names in the configured domains are answered by
+ * {@link AuthoritativeAnswers}, reverse lookups from the catalog, and all other names by the
+ * recursors. The behavior follows Consul 1.9.8.
  */
 final class DnsQueryHandler {
     private static final Logger log = LoggerFactory.getLogger(DnsQueryHandler.class);
@@ -43,8 +44,10 @@ final class DnsQueryHandler {
     private final Series ptrQueries;
 
     /**
-     * @param mayWait whether it may ask other servers; if not, it throws {@link
-     *     WouldBlockException} instead
+     * Creates a handler.
+     *
+     * @param mayBlock whether the handler may wait for a server or a recursor. If false, it throws
+     *     {@link WouldBlockException} instead.
      */
     DnsQueryHandler(
             AgentConfig config, ServerClient serverClient, Metrics metrics, boolean mayWait) {
@@ -74,10 +77,10 @@ final class DnsQueryHandler {
     }
 
     /**
-     * The answer to a message; null for what deserves none.
+     * Returns the response in wire format, or null if the packet is malformed or is not a query.
      *
-     * @param tcp false for UDP
-     * @throws WouldBlockException when it would have to wait, and may not
+     * @param tcp true if the query arrived over TCP, false for UDP
+     * @throws WouldBlockException if this handler must not block and cannot answer from memory
      */
     byte @Nullable [] answer(byte[] packet, boolean tcp, DnsPeer client) {
         long begin = System.nanoTime();
@@ -111,14 +114,17 @@ final class DnsQueryHandler {
             domainQueries.measureSince(begin);
             return answer;
         } catch (ApiException e) {
-            log.debug("dns: no answer: name={} error={}", question.getName(), e.text());
+            log.debug(
+                    "failed to read catalog for DNS query: name={} error=\"{}\"",
+                    question.getName(),
+                    e.text());
             return sizeLimit.encode(query, new ResponseBuilder(Rcode.SERVFAIL, false), config);
         }
     }
 
     /**
-     * A query has few records, its question among them. Thousands, with names that are long chains
-     * of compression pointers, would take a second to read.
+     * Parses a query after checking its record count. A legitimate query has few records, whereas
+     * thousands of names with long compression pointer chains would take a second to parse.
      */
     private static Message parse(byte[] packet) throws IOException {
         var header = new Header(packet);
@@ -133,7 +139,10 @@ final class DnsQueryHandler {
         return new Message(packet);
     }
 
-    /** The answer to a question that could not be answered for a defect of this program. */
+    /**
+     * Returns the SERVFAIL response for a query that caused an unexpected exception, or null if the
+     * query cannot be parsed.
+     */
     byte @Nullable [] broken(byte[] packet) {
         try {
             var failed = new ResponseBuilder(Rcode.SERVFAIL, false);
@@ -176,15 +185,15 @@ final class DnsQueryHandler {
     }
 
     /**
-     * The name of a node or a service by its address; an answer without records when the name
-     * exists otherwise, null when it does not.
+     * Answers a reverse lookup with the name of a node or service. Returns NODATA for an address
+     * prefix or a query type other than PTR and ANY, and null if no address matches.
      */
     private @Nullable ResponseBuilder reverse(Record question, DnsNames.Reverse reverse) {
         long begin = System.nanoTime();
         Name target = target(reads.nodeAddresses(), reverse, "node");
         if (target == null) {
             if (!mayWait) {
-                // All instances are read.
+                // Looking up a service address reads all instances, which is slow.
                 throw WouldBlockException.ELSEWHERE;
             }
             target = target(reads.serviceAddresses(), reverse, "service");
@@ -216,7 +225,10 @@ final class DnsQueryHandler {
         return name == null ? null : DnsNames.of(name, keyword, zones.getFirst().ofDatacenter());
     }
 
-    /** The addresses of a host name: from the catalogue, or from the recursors. */
+    /**
+     * Resolves a target's host name from the catalog or through the recursors. Returns an empty
+     * list if the target is an IP address or cannot be resolved.
+     */
     private List<Record> follow(RecordTarget target, AuthoritativeAnswers.Asked asked) {
         Name host = target.host();
         if (host == null || asked.depth() >= MAX_CNAMES || asked.type() == Type.CNAME) {

@@ -29,9 +29,10 @@ import registry.common.os.ListenException;
 import registry.rpc.ServerClient;
 
 /**
- * The DNS interface: UDP and TCP on the configured addresses. One thread per address receives
- * datagrams and answers from memory. Virtual threads, whose number is limited, answer questions
- * that must wait for other servers.
+ * The DNS server, which listens for UDP and TCP on the configured addresses. One thread per address
+ * receives UDP queries and answers them from memory. A query that has to wait for a server or a
+ * recursor moves to a virtual thread, and is dropped if too many are already waiting. Each TCP
+ * connection has a virtual thread.
  */
 public final class DnsServer implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(DnsServer.class);
@@ -47,7 +48,10 @@ public final class DnsServer implements AutoCloseable {
     private final ExecutorService virtualThreads = Executors.newVirtualThreadPerTaskExecutor();
     private final Semaphore waiting = new Semaphore(MOST_WAITING);
 
-    /** Others than those of local names, which a dead recursor must not hold up. */
+    /**
+     * A separate limit for recursive and reverse lookups, so that an unresponsive recursor cannot
+     * block catalog queries.
+     */
     private final Semaphore waitingElsewhere = new Semaphore(MOST_WAITING);
 
     private final ConnectionLimiter<Socket> connections =
@@ -56,7 +60,10 @@ public final class DnsServer implements AutoCloseable {
                     Integer.MAX_VALUE,
                     DnsServer::end);
 
-    /** Clients that send one question after the other leave half of the CPUs to other requests. */
+    /**
+     * The limit on TCP queries that are answered from memory concurrently, which leaves half of the
+     * CPUs for other work.
+     */
     private final Semaphore answering =
             new Semaphore(Math.max(1, Runtime.getRuntime().availableProcessors() / 2), true);
 
@@ -71,9 +78,9 @@ public final class DnsServer implements AutoCloseable {
     }
 
     /**
-     * Listens, unless the port is -1.
+     * Starts listening, unless the DNS port is disabled (-1).
      *
-     * @throws IOException with the address that is in use or can't be bound
+     * @throws IOException if an address cannot be bound; the message includes the address
      */
     public void start() throws IOException {
         if (config.ports().dns() < 0) {
@@ -116,7 +123,7 @@ public final class DnsServer implements AutoCloseable {
                 sockets.receive(question -> answer(question, inMemory));
             } catch (IOException | ClosedSelectorException e) {
                 if (!closed) {
-                    log.debug("dns: udp: {}", e.toString());
+                    log.debug("failed to receive DNS query over UDP: error=\"{}\"", e.toString());
                 }
             }
         }
@@ -140,14 +147,14 @@ public final class DnsServer implements AutoCloseable {
             }
             return;
         } catch (RuntimeException e) {
-            log.error("dns: answering failed", e);
+            log.error("failed to answer DNS query", e);
             answer = by.broken(question.packet());
         }
         if (answer != null) {
             try {
                 question.channel().send(ByteBuffer.wrap(answer), question.client());
             } catch (IOException e) {
-                log.debug("dns: udp: {}", e.toString());
+                log.debug("failed to send DNS response over UDP: error=\"{}\"", e.toString());
             }
         }
     }
@@ -161,7 +168,7 @@ public final class DnsServer implements AutoCloseable {
                 virtualThreads.execute(() -> serveConnection(socket));
             } catch (IOException e) {
                 if (!closed) {
-                    log.warn("dns: tcp: {}", e.toString());
+                    log.warn("failed to accept DNS connection: error=\"{}\"", e.toString());
                     Thread.onSpinWait();
                 }
             }
@@ -189,23 +196,23 @@ public final class DnsServer implements AutoCloseable {
                 out.write(framed);
             }
         } catch (EOFException e) {
-            // The client has no more questions.
+            // The client has closed the connection.
         } catch (IOException | InterruptedException | ApiException e) {
-            log.debug("dns: tcp: {}", e.toString());
+            log.debug("closing DNS connection: reason=\"{}\"", e.toString());
         } catch (RuntimeException e) {
-            log.error("dns: answering failed", e);
+            log.error("failed to answer DNS query", e);
         } finally {
             open.remove(socket);
             connections.leave(socket.getInetAddress(), socket);
         }
     }
 
-    /** Whatever it does at the moment. */
+    /** Closes a socket, which aborts any operation in progress, and ignores errors. */
     static void end(Socket socket) {
         try {
             socket.close();
         } catch (IOException e) {
-            // Closed is closed.
+            // The socket is being discarded, so a failure to close it does not matter.
         }
     }
 
@@ -214,7 +221,7 @@ public final class DnsServer implements AutoCloseable {
         try {
             return inMemory.answer(packet, true, client);
         } catch (WouldBlockException e) {
-            // Others are answered meanwhile.
+            // Release the permit before blocking, so that other queries can proceed.
         } finally {
             answering.release();
         }

@@ -4,46 +4,55 @@ import java.util.List;
 import java.util.Set;
 import org.xbill.DNS.Type;
 
-/** What a name below the domain asks for. */
+/** The parsed meaning of a query name within the Consul domain. */
 sealed interface QuestionName {
-    /** The address of a node, whose name may contain dots. */
+    /** A node lookup. The node name may contain dots. */
     record OfNode(String node) implements QuestionName {}
 
     /**
-     * The healthy instances of a service.
+     * A lookup of the healthy instances of a service.
      *
-     * @param tag empty for any; may have dots
+     * @param tag the required tag, which may contain dots, or an empty string for all instances
      */
     record OfService(String service, String tag) implements QuestionName {}
 
-    /** What a prepared query finds, by its name, which may have dots, or its id. */
+    /** A prepared query lookup by ID or by name. The name may contain dots. */
     record OfQuery(String query) implements QuestionName {}
 
-    /** An address that is in the name itself, in hexadecimal digits. */
+    /** A lookup of an IP address that is encoded in the name in hexadecimal. */
     record OfAddress(String digits) implements QuestionName {}
 
     /**
-     * A name that has no records, but names below it that have. Resolvers that ask for one label
-     * more at a time (RFC 9156) take a missing name for the end of all below it.
+     * An empty non-terminal: a name that has no records but has names below it. It must not produce
+     * NXDOMAIN, because resolvers that use QNAME minimization (RFC 9156) would conclude that no
+     * name below it exists.
      */
     record Parent() implements QuestionName {}
 
-    /** Nothing that there could be. */
+    /** A name that cannot exist. */
     record Nothing() implements QuestionName {}
 
     Parent PARENT = new Parent();
     Nothing NOTHING = new Nothing();
 
-    /** Keywords that have names below them without a mesh. */
+    /**
+     * The keywords that have names below them. The others require a service mesh, which is not
+     * supported.
+     */
     Set<String> PARENTS = Set.of("node", "service", "query", "addr");
 
-    /** Labels that end the name of the service or node; only a datacenter may follow. */
+    /**
+     * The labels that select the type of lookup. Only a datacenter may appear between a keyword and
+     * the domain.
+     */
     Set<String> KEYWORDS =
             Set.of("node", "service", "query", "addr", "connect", "ingress", "virtual");
 
     /**
-     * @param labels before the domain, in lower case
-     * @param datacenter the only one that may be named
+     * Parses a query name.
+     *
+     * @param labels the lowercase labels before the domain
+     * @param datacenter the only datacenter that the name may specify
      */
     static QuestionName of(List<String> labels, int type, String datacenter) {
         int keyword = labels.size() - 1;
@@ -70,8 +79,8 @@ sealed interface QuestionName {
     }
 
     /**
-     * A name without a keyword: the domain or a datacenter, or {@code _service._tag}, which is
-     * enough for SRV questions.
+     * Parses a name without a keyword: the domain itself, a datacenter, or the short form {@code
+     * _service._tag} for SRV queries.
      */
     private static QuestionName shortened(List<String> labels, int type, String datacenter) {
         int subject = 0;

@@ -16,22 +16,24 @@ import org.xbill.DNS.Record;
 import org.xbill.DNS.Type;
 
 /**
- * Where a name leads: an IP address, or another name.
+ * The target of a DNS name, which is either an IP address or a host name.
  *
- * @param ip null when it is a host name
- * @param other the address of the other family, IPv4 or IPv6; null for none
- * @param host null when it is an IP address
+ * @param ip the IP address, or null if the target is a host name
+ * @param other an additional address of the other IP family, or null
+ * @param host the host name, or null if the target is an IP address
  */
-@SuppressWarnings("ArrayRecordComponent") // Never compared.
+@SuppressWarnings("ArrayRecordComponent") // Instances are never compared.
 record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Name host) {
     private static final int V4 = 4;
     private static final int MAX_TEXT = 255;
     private static final String VALUE_ONLY = "rfc1035-";
 
     /**
-     * Of an address as it was registered; null when it is neither.
+     * Converts a registered address, or returns null if it is neither an IP address nor a valid
+     * host name.
      *
-     * @param tagged more addresses, of which {@code lan_ipv6} and its like count
+     * @param tagged the tagged addresses, in which an entry such as {@code lan_ipv6} or {@code
+     *     wan_ipv4} supplies the address of the other family; may be null
      */
     static @Nullable RecordTarget of(String address, @Nullable Map<String, String> tagged) {
         byte[] ip = DnsNames.address(address);
@@ -45,7 +47,7 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
         return host == null ? null : new RecordTarget(null, null, host);
     }
 
-    /** The address that answers a question of this type; null for none. */
+    /** Returns the address for a query type, or null if there is none. */
     byte @Nullable [] ip(int type) {
         boolean v4 = ip != null && ip.length == V4;
         return switch (type) {
@@ -57,8 +59,8 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
     }
 
     /**
-     * The record with this target; null when there is none for the type of the question. Consul
-     * answers TXT questions with addresses, too.
+     * Returns the address or CNAME record for this target, or null if there is none for the query
+     * type. As in Consul, TXT queries also receive addresses.
      */
     @Nullable Record record(Name name, int type, long ttl) {
         if (ip == null) {
@@ -74,7 +76,7 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
                 : new AAAARecord(name, DClass.IN, ttl, ip);
     }
 
-    /** The metadata of a node as RFC 1464 has it. */
+    /** Encodes node metadata as TXT records in the {@code key=value} format of RFC 1464. */
     static List<Record> texts(Name name, long ttl, @Nullable SortedMap<String, String> meta) {
         if (meta == null) {
             return List.of();
@@ -91,7 +93,7 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
         return key.replace("`", "``").replace("=", "`=");
     }
 
-    /** Strings of at most 255 bytes, each behind its length. */
+    /** Splits text into length-prefixed strings of at most 255 bytes. */
     private static byte[] strings(String text) {
         byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
         var data = new ByteArrayOutputStream();

@@ -32,14 +32,20 @@ import org.xbill.DNS.Section;
 import registry.common.limit.ConnectionLimiter;
 import registry.common.os.FileDescriptorLimit;
 
-/** Forwards questions for names outside the domain to other servers. */
+/**
+ * The client that forwards queries for names outside the Consul domain to the configured upstream
+ * DNS servers.
+ */
 final class Recursors {
     private static final Logger log = LoggerFactory.getLogger(Recursors.class);
 
-    /** Questions that wait: a dead recursor must not use up what local names need. */
+    /**
+     * The maximum number of pending queries, so that an unresponsive recursor cannot exhaust the
+     * resources that catalog queries need.
+     */
     private static final int MOST = Math.min(512, FileDescriptorLimit.share(1));
 
-    /** Over UDP, without EDNS. */
+    /** The maximum size of a UDP response without EDNS. */
     private static final int SHORT_ANSWER = 512;
 
     private final List<InetSocketAddress> addresses;
@@ -50,12 +56,12 @@ final class Recursors {
     private final ConnectionLimiter<CompletableFuture<@Nullable Message>> limit =
             new ConnectionLimiter<>(MOST, Integer.MAX_VALUE, waiting -> waiting.complete(null));
 
-    /** Defers loading the security providers until the first query is forwarded. */
+    /** A holder that defers loading the security providers until the first query is forwarded. */
     private static final class Holder {
         static final SecureRandom RANDOM = new SecureRandom();
     }
 
-    /** What makes two questions the same; names are compared without their case. */
+    /** The key by which identical queries are coalesced. Names are compared case-insensitively. */
     private record Question(Name name, int type, int dclass, boolean tcp, boolean dnssec) {
         static Question of(Message query, boolean tcp) {
             Record question = query.getQuestion();
@@ -80,11 +86,12 @@ final class Recursors {
     }
 
     /**
-     * The first good answer, with the ID and the spelling of the question; null when none gave one.
+     * Tries the recursors in turn and returns the first usable response, with the ID and question
+     * of {@code query}. Returns null if all of them fail. Blocks.
      *
-     * <p>A question that is under way already waits for the same answer. So a recursor that sends
-     * our questions back to us gets one of them, not an endless number, and the next recursor is
-     * asked after the timeout.
+     * <p>A query that is identical to a pending one waits for the same response. This also breaks
+     * forwarding loops: a recursor that sends a query back to this agent receives it only once, and
+     * the next recursor is tried after the timeout.
      */
     @Nullable Message ask(Message query, boolean tcp, InetAddress client) {
         var question = Question.of(query, tcp);
@@ -119,7 +126,9 @@ final class Recursors {
     }
 
     /**
-     * @param answer done when nobody waits for it any more
+     * Queries one recursor after another until one returns a usable response.
+     *
+     * @param answer a future that completes when the response is no longer needed
      */
     private @Nullable Message askInTurn(Message query, boolean tcp, CompletableFuture<?> answer) {
         var inTurn = new ArrayList<>(addresses);
@@ -154,9 +163,12 @@ final class Recursors {
                     && rcode != Rcode.REFUSED) {
                 return answer;
             }
-            log.debug("recursor refuses: address={} rcode={}", address, Rcode.string(rcode));
+            log.debug(
+                    "recursor returned an unusable response: address={} rcode={}",
+                    address,
+                    Rcode.string(rcode));
         } catch (IOException | RuntimeException e) {
-            log.debug("recursor fails: address={} error=\"{}\"", address, e.toString());
+            log.debug("failed to query recursor: address={} error=\"{}\"", address, e.toString());
         }
         return null;
     }

@@ -5,23 +5,26 @@ import java.util.List;
 import org.xbill.DNS.Rcode;
 import org.xbill.DNS.Record;
 
-/** An answer that may still have to be cut: each answer record with those that belong to it. */
+/**
+ * A DNS response before truncation. Each answer is grouped with its additional records, so that
+ * they are dropped together.
+ */
 final class ResponseBuilder {
     record Group(Record answer, List<Record> extras) {}
 
     final List<Group> groups = new ArrayList<>();
     final List<Record> authority = new ArrayList<>();
 
-    /** Of the additional section, whatever is answered. */
+    /** The additional records that are included regardless of which answers are kept. */
     final List<Record> additional = new ArrayList<>();
 
     final int rcode;
     final boolean authoritative;
 
-    /** True when there are more answers than may be counted. */
+    /** Whether answers were omitted because of the limit on their number. */
     boolean more;
 
-    /** True when there are more answers than could fit. */
+    /** Whether answers were omitted because they could not fit in the message. */
     boolean overfull;
 
     ResponseBuilder() {

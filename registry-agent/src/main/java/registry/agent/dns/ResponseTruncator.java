@@ -20,12 +20,13 @@ import org.xbill.DNS.Type;
 import registry.agent.config.AgentConfig;
 
 /**
- * How large an answer may be, and answers cut to that.
+ * The size limits for one DNS response, and the encoder that truncates the response to fit them.
  *
- * @param bytes of the whole message
- * @param answers records of the answer section
- * @param marksCut whether an answer that was cut to {@code bytes} is always marked as truncated, so
- *     that the client asks again over TCP; otherwise only with {@code enable_truncate}
+ * @param maxBytes the maximum size of the message
+ * @param maxAnswers the maximum number of records in the answer section
+ * @param alwaysSetsTc whether a response that was truncated to {@code maxBytes} always has the TC
+ *     flag, which makes the client retry over TCP. Otherwise the flag depends on {@code
+ *     enable_truncate}.
  */
 record ResponseTruncator(int bytes, int answers, boolean marksCut) {
     private static final int MAX_TCP = 65_535;
@@ -34,15 +35,17 @@ record ResponseTruncator(int bytes, int answers, boolean marksCut) {
     private static final int UDP = 512;
     private static final int UDP_ANSWERS = 8;
 
-    /** The largest datagram of IPv4. */
+    /** The largest UDP payload over IPv4. */
     private static final int MAX_UDP = 65_507;
 
-    /** To strangers: what passes the usual paths in one packet. */
+    /**
+     * The size limit for clients on public networks, which avoids IP fragmentation on common paths.
+     */
     private static final int EDNS = 1232;
 
     /**
-     * For clients outside: limits an answer to a multiple of the question, so that forged questions
-     * are of little use for amplification.
+     * The maximum ratio of response size to query size for clients on public networks, which limits
+     * DNS amplification attacks.
      */
     private static final int AMPLIFICATION = 10;
 
@@ -54,7 +57,10 @@ record ResponseTruncator(int bytes, int answers, boolean marksCut) {
         return new ResponseTruncator(MAX_TCP, type == Type.SRV ? TCP_SRV : TCP_ANSWERS, false);
     }
 
-    /** A client nearby gets answers as long as it accepts. */
+    /**
+     * Returns the limits for a UDP query. A client on a private network gets responses as large as
+     * it accepts.
+     */
     static ResponseTruncator udp(
             Message query, int question, DnsPeer client, AgentConfig.Dns config) {
         OPTRecord opt = query.getOPT();
@@ -68,12 +74,12 @@ record ResponseTruncator(int bytes, int answers, boolean marksCut) {
         return new ResponseTruncator(most, answers, opt != null || most < takes);
     }
 
-    /** More answers than this of a type can't fit. */
+    /** Returns an upper bound for the number of answers of a type that fit in the message. */
     int fitting(int type) {
         return Math.max(1, (bytes - HEADER) / (type == Type.SRV ? SERVER : ADDRESS));
     }
 
-    /** The answer in bytes; answers are dropped from the end until it fits. */
+    /** Encodes a response, dropping answers from the end until it fits. */
     byte[] encode(Message query, ResponseBuilder response, AgentConfig.Dns config) {
         int keep = response.groups.size();
         boolean cut = response.overfull;
@@ -109,7 +115,7 @@ record ResponseTruncator(int bytes, int answers, boolean marksCut) {
         if (response.authoritative) {
             header.setFlag(Flags.AA);
         }
-        // Caches such as dnsmasq keep no answer without the flag.
+        // Caching resolvers such as dnsmasq do not cache a response without the RA flag.
         boolean kept = response.authoritative && !truncated && isForCaches(response);
         if (kept || !config.recursors().isEmpty()) {
             header.setFlag(Flags.RA);
@@ -137,7 +143,10 @@ record ResponseTruncator(int bytes, int answers, boolean marksCut) {
         return message;
     }
 
-    /** Whether it has a lifetime, and each host name that was answered comes with its addresses. */
+    /**
+     * Returns whether all answers have a positive TTL and every CNAME target is resolved within the
+     * response. A response without answers is evaluated by its authority records.
+     */
     private static boolean isForCaches(ResponseBuilder response) {
         List<Record> answers = response.groups.stream().map(ResponseBuilder.Group::answer).toList();
         List<Record> records = answers.isEmpty() ? response.authority : answers;
@@ -149,7 +158,10 @@ record ResponseTruncator(int bytes, int answers, boolean marksCut) {
                                 to -> answers.stream().anyMatch(each -> each.getName().equals(to)));
     }
 
-    /** The extras of all groups, each once; only records of one name are compared. */
+    /**
+     * Returns the additional records of all groups without duplicates. For speed, only records with
+     * the same name are compared.
+     */
     private static List<Record> distinct(List<ResponseBuilder.Group> groups) {
         var distinct = new ArrayList<Record>();
         var byName = new HashMap<Name, List<Record>>();

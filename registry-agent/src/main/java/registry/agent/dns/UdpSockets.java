@@ -17,15 +17,16 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
- * The UDP sockets of one configured address. Resolvers drop an answer that does not come from the
- * address they asked, and the JDK does not tell where a datagram was sent to. So for 0.0.0.0 and ::
- * each address of the machine has a socket, also those that it gets later.
+ * The UDP sockets for one configured address. Resolvers discard a response that does not come from
+ * the address they queried, and the JDK does not expose a datagram's destination address. For a
+ * wildcard address, this class therefore binds one socket to each local address, including
+ * addresses that are added later.
  */
 final class UdpSockets implements AutoCloseable {
     private static final int MAX_PACKET = 65_535;
     private static final int RECEIVE_BUFFER = 1 << 20;
 
-    /** How often to look for new addresses. */
+    /** The interval between scans for added and removed local addresses. */
     private static final Duration INTERVAL = Duration.ofSeconds(2);
 
     private final InetSocketAddress at;
@@ -35,10 +36,10 @@ final class UdpSockets implements AutoCloseable {
     private long looked = System.nanoTime();
 
     /**
-     * A datagram as it came in.
+     * A received datagram.
      *
-     * @param local the address of this machine that it was sent to
-     * @param channel sends from that address
+     * @param local the local address that it was sent to
+     * @param channel the channel that sends from that address
      */
     record Datagram(
             byte[] packet, InetSocketAddress client, InetAddress local, DatagramChannel channel) {}
@@ -75,14 +76,18 @@ final class UdpSockets implements AutoCloseable {
             channel.register(selector, SelectionKey.OP_READ, address);
         } catch (IOException e) {
             channel.close();
-            // The kernel still looks whether others have a new address of IPv6.
+            // A new IPv6 address cannot be bound until duplicate address detection has finished. A
+            // later scan retries it.
             if (!everywhere || !"Cannot assign requested address".equals(e.getMessage())) {
                 throw e;
             }
         }
     }
 
-    /** Waits for a datagram of any address and hands it over; for one thread. */
+    /**
+     * Waits for datagrams on any of the sockets and passes them to the consumer. May return without
+     * receiving any. Must be called from a single thread.
+     */
     void receive(Consumer<Datagram> each) throws IOException {
         selector.select(key -> read(key, each), everywhere ? INTERVAL.toMillis() : 0);
         if (everywhere && System.nanoTime() - looked > INTERVAL.toNanos()) {
@@ -101,7 +106,7 @@ final class UdpSockets implements AutoCloseable {
                 each.accept(new Datagram(packet, client, (InetAddress) key.attachment(), channel));
             }
         } catch (IOException e) {
-            // Closed, or the answer to an earlier datagram was refused.
+            // The channel was closed, or an earlier response caused an ICMP error.
         }
     }
 
@@ -116,7 +121,7 @@ final class UdpSockets implements AutoCloseable {
             try {
                 bind(address);
             } catch (IOException e) {
-                // Another program uses it; this tries again.
+                // Another process is probably using the address. The next scan retries it.
             }
         }
     }

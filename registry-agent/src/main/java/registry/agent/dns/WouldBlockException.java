@@ -1,14 +1,20 @@
 package registry.agent.dns;
 
-/** Thrown on the thread that receives questions, instead of waiting: another one has to answer. */
+/**
+ * A signal that a query cannot be answered from memory and must be retried by a handler that may
+ * block.
+ */
 final class WouldBlockException extends RuntimeException {
     private static final long serialVersionUID = 1L;
     static final WouldBlockException INSTANCE = new WouldBlockException();
 
-    /** It waits for a recursor, or for all instances: names of the catalogue must not. */
+    /**
+     * The instance for a query that needs a recursor or a read of all instances. Such queries have
+     * a separate concurrency limit, so that they cannot block ordinary catalog queries.
+     */
     static final WouldBlockException ELSEWHERE = new WouldBlockException();
 
     private WouldBlockException() {
-        super("not at once", null, false, false);
+        super("query cannot be answered without blocking", null, false, false);
     }
 }

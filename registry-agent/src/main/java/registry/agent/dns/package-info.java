@@ -1,4 +1,7 @@
-/** DNS: the catalogue under the names of Consul's domain. */
+/**
+ * The DNS interface, which serves the catalog under the Consul domain and forwards other names to
+ * recursors.
+ */
 @NullMarked
 package registry.agent.dns;
 

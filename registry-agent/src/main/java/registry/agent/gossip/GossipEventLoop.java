@@ -187,7 +187,7 @@ final class GossipEventLoop extends Protocol {
         } catch (RuntimeException e) {
             queueSpace.release(bytes);
             log.warn(
-                    "unreadable gossip message: from=%s bytes=%d",
+                    "failed to decode gossip message: from=%s bytes=%d error=%s",
                     from, message.getLength(), e.getClass().getSimpleName());
         }
         return null;

@@ -34,21 +34,26 @@ import registry.api.json.Json;
 import registry.common.os.AsyncLogStream;
 
 /**
- * Consul's log lines on standard output: {@code 2026-11-22T11:59:59.556Z [INFO] agent.http:
- * message: key=value}. Logback finds it as its configurator, so that nothing is read from files;
- * until {@link #configure} was called only warnings are shown.
+ * The logging setup, which writes Consul-style lines to stdout: {@code 2026-11-22T11:59:59.556Z
+ * [INFO] agent.http: message: key=value}. Logback discovers this class as its configurator, so no
+ * configuration file is read. Only warnings and errors are logged until {@link #configure(Log)} is
+ * called.
  */
 public final class AgentLog extends ContextAwareBase implements Configurator {
     public static final DateTimeFormatter TIME =
             DateTimeFormatter.ofPattern("yyyy-MM-dd'T'HH:mm:ss.SSS'Z'").withZone(ZoneOffset.UTC);
 
-    /** Call each message to a peer that is away an error, and there are many a second. */
+    /**
+     * The loggers that are disabled except at trace level, because they log an error for every
+     * message to an unreachable peer, many times a second.
+     */
     private static final List<String> PARTINGS =
             List.of(
                     "com.alipay.sofa.jraft.rpc.impl.AbstractClientService",
                     "com.alipay.sofa.jraft.core.Replicator",
                     "com.alipay.sofa.jraft.core.ReplicatorGroupImpl",
-                    // Warnings of the transport. Failure detection logs what matters.
+                    // The transport's warnings are redundant, because the failure detector logs
+                    // unreachable members.
                     "registry.agent.gossip.GossipTcp");
 
     private static final String OURS = "registry";
@@ -56,15 +61,18 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     private static final String RAFT = "com.alipay.sofa.jraft";
     private static final String GOSSIP = "org.jgroups";
 
-    /** Only logs what an operator asks for, at any level. */
+    /**
+     * The logger for metrics dumps. It logs only at an operator's request, so it is enabled at
+     * every level.
+     */
     private static final String ASKED_FOR = Metrics.class.getName();
 
     private static final Pattern CONTROL = Pattern.compile("[\\x00-\\x1f\\x7f-\\x9f]");
 
-    /** Property of the context: the configured level. */
+    /** The name of the context property that holds the configured level. */
     private static final String CONFIGURED = "registry.log_level";
 
-    /** Object of the context: the {@link RotatingFile}, if there is one. */
+    /** The name of the context object that holds the {@link RotatingFile}, if there is one. */
     private static final String FILE = "registry.log_file";
 
     @Override
@@ -77,9 +85,9 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * Configures the log.
+     * Applies the agent's logging configuration, replacing all existing appenders.
      *
-     * @throws IOException when the file can't be written
+     * @throws IOException if the log file cannot be opened for writing
      */
     public static void configure(Log config) throws IOException {
         var context = (LoggerContext) LoggerFactory.getILoggerFactory();
@@ -96,13 +104,16 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
         setLevel(config.level());
     }
 
-    /** After lines that no reader or disk took. */
+    /** Logs a warning that lines were dropped because the output could not keep up. */
     public static void dropped(long lines) {
         LoggerFactory.getLogger(AgentLog.class)
-                .warn("lines of the log were dropped, nobody took them: count={}", lines);
+                .warn("dropped log lines because the output could not keep up: count={}", lines);
     }
 
-    /** Writes to a file of the configured name again, after another program has renamed it. */
+    /**
+     * Reopens the log file before the next write, for use after a tool such as logrotate has
+     * renamed it.
+     */
     public static void openFileAgain() {
         var context = (LoggerContext) LoggerFactory.getILoggerFactory();
         if (context.getObject(FILE) instanceof RotatingFile file) {
@@ -111,18 +122,19 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * Changes the level of the program's own loggers. Libraries log warnings only, unless the level
-     * is trace.
+     * Sets the level of the agent's loggers. Libraries log only warnings or errors, unless the
+     * level is trace.
      */
     public static void setLevel(String level) {
         setLevel((LoggerContext) LoggerFactory.getILoggerFactory(), parse(level));
     }
 
     /**
-     * Passes on each line from now on, until it is closed. Other outputs do not change.
+     * Streams each subsequent log line to a consumer until the returned handle is closed. Other
+     * outputs are not affected.
      *
-     * @param level as in {@link Log}; may be lower than the configured one
-     * @param lines called on the thread that logs: must not block, and must not log
+     * @param level a level name as in {@link Log}; may be more verbose than the configured level
+     * @param lines the consumer, which is called on the logging thread and must not block or log
      */
     public static Closeable tap(String level, boolean json, Consumer<String> lines) {
         var context = (LoggerContext) LoggerFactory.getILoggerFactory();
@@ -157,7 +169,9 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
         return Level.toLevel(context.getProperty(CONFIGURED), Level.WARN);
     }
 
-    /** Makes the loggers produce what the configuration or any tap needs. */
+    /**
+     * Sets the logger levels to the most verbose level that the configuration or any tap requires.
+     */
     private static synchronized void applyLevels(LoggerContext context) {
         Level configured = configured(context);
         Level lowest = configured;
@@ -173,11 +187,12 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
         for (String parting : PARTINGS) {
             context.getLogger(parting).setLevel(lowest == Level.TRACE ? Level.DEBUG : Level.OFF);
         }
-        // Not for a tap: what Jetty logs of carrying a line would be the next line.
+        // Taps do not affect Jetty's level, because streaming one line would make Jetty log
+        // another, in an endless loop.
         context.getLogger(JETTY).setLevel(threshold(JETTY, configured));
     }
 
-    /** The lowest level that a logger prints when the user has chosen {@code wanted}. */
+    /** Returns the lowest level that a logger emits when the user has selected {@code selected}. */
     private static Level threshold(String logger, Level wanted) {
         if (logger.equals(ASKED_FOR)) {
             return Level.INFO;
@@ -185,11 +200,10 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
         if (logger.startsWith(OURS)) {
             return wanted;
         }
-        // Jetty logs a warning for each malformed request of a stranger, which could fill the log.
-        // The other two libraries report each lost connection and each step of an election as an
-        // error.
+        // Jetty logs a warning for each malformed request, so any client could fill the log. JRaft
+        // and JGroups are similarly noisy about lost connections and elections.
         if (logger.startsWith(JETTY)) {
-            // Its debug lines hold the requests with their tokens.
+            // Jetty's debug output contains requests, including their tokens.
             return wanted == Level.TRACE ? Level.INFO : Level.ERROR;
         }
         if (logger.startsWith(RAFT) || logger.startsWith(GOSSIP)) {
@@ -211,8 +225,9 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * {@code registry.agent.http.HttpApi} is {@code agent.http}; {@code registry.server.raft…} is
-     * {@code agent.server.raft}.
+     * Maps a logger name to a Consul-style subsystem name. For example, {@code
+     * registry.agent.http.HttpApi} becomes {@code agent.http}, and a class in {@code
+     * registry.server.raft} becomes {@code agent.server.raft}.
      */
     static String subsystem(String logger) {
         int dot = logger.lastIndexOf('.');
@@ -224,7 +239,10 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
                 + (name.startsWith("registry.") ? name.substring("registry.".length()) : name);
     }
 
-    /** What is no JSON yet as a line of it: the first words of the agent, or a library's. */
+    /**
+     * Wraps plain output, such as the startup banner or a library's message, in a JSON log line.
+     * Output that starts with a brace is returned unchanged, and blank output is dropped.
+     */
     public static byte[] jsonLine(byte[] text) {
         String words = new String(text, StandardCharsets.UTF_8).strip();
         if (words.isEmpty() || text[0] == '{') {
@@ -262,7 +280,10 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
                 + (thrown == null ? "" : ThrowableProxyUtil.asString(thrown));
     }
 
-    /** Text from outside, such as a service's name, must not start new lines. */
+    /**
+     * Escapes control characters, so that untrusted text such as a service name cannot forge log
+     * lines.
+     */
     static String printable(String text) {
         return CONTROL.matcher(text)
                 .replaceAll(character ->
@@ -274,7 +295,9 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
                         });
     }
 
-    /** For console and file, without what is made for a tap alone. */
+    /**
+     * The layout for the console and the log file. It omits events that are enabled only for a tap.
+     */
     private static final class Lines extends LayoutBase<ILoggingEvent> {
         private final boolean json;
 

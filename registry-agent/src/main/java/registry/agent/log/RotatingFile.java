@@ -19,10 +19,10 @@ import registry.agent.config.AgentConfig.LogFile;
 import registry.common.os.DurableFiles;
 
 /**
- * The log file. Renames it when it is full or old, and deletes the oldest of the renamed ones.
- * {@code consul.log} becomes {@code consul-NANOSECONDS.log}, with the time of the rename. Each
- * write is one line. Source: Consul's documentation of log_file and log_rotate_bytes,
- * log_rotate_duration, log_rotate_max_files.
+ * A log file that is rotated by size and age, with the oldest rotated files deleted. On rotation,
+ * {@code consul.log} is renamed to {@code consul-NANOSECONDS.log}, using the current time. Each
+ * write must be one line. Source: Consul's documentation of {@code log_file}, {@code
+ * log_rotate_bytes}, {@code log_rotate_duration} and {@code log_rotate_max_files}.
  */
 final class RotatingFile extends OutputStream {
     private static final Logger log = LoggerFactory.getLogger(RotatingFile.class);
@@ -39,7 +39,9 @@ final class RotatingFile extends OutputStream {
     private volatile boolean toBeOpened;
 
     /**
-     * @throws IOException when the file can't be written
+     * Opens the file for appending, creating it and its directory if necessary.
+     *
+     * @throws IOException if the file cannot be opened for writing
      */
     RotatingFile(LogFile config, Clock clock) throws IOException {
         this.file = path(config.path());
@@ -53,16 +55,16 @@ final class RotatingFile extends OutputStream {
             Files.createDirectories(file.resolveSibling(""));
             out = new FileOutputStream(file.toFile(), true);
         } catch (IOException e) {
-            throw new IOException("log_file can't be written: " + DurableFiles.explain(e), e);
+            throw new IOException("failed to open log_file: " + DurableFiles.explain(e), e);
         }
         length = Files.size(file);
-        // The age of a file from an earlier run continues.
+        // An existing file keeps its age across restarts.
         created = Files.readAttributes(file, BasicFileAttributes.class).creationTime().toInstant();
     }
 
     /**
-     * The file that {@code log_file} stands for: {@code consul.log} in a directory that is given
-     * with its last slash, and {@code .log} is added to a name without an extension.
+     * Returns the file for a {@code log_file} setting. A path that ends with a slash means {@code
+     * consul.log} in that directory, and {@code .log} is appended to a name without an extension.
      */
     static Path path(String logFile) {
         String path = logFile.endsWith("/") ? logFile + "consul" : logFile;
@@ -71,7 +73,8 @@ final class RotatingFile extends OutputStream {
     }
 
     /**
-     * The next line goes to a file of the configured name: another program has renamed this one.
+     * Requests that the file be reopened before the next write, for use after another process has
+     * renamed it.
      */
     void openAgain() {
         toBeOpened = true;
@@ -101,7 +104,7 @@ final class RotatingFile extends OutputStream {
         out.close();
     }
 
-    /** Lines go on to the present file when this fails. */
+    /** Reopens the file. If this fails, logging continues to the previously opened file. */
     private void open() throws IOException {
         try {
             var fresh = new FileOutputStream(file.toFile(), true);
@@ -111,7 +114,7 @@ final class RotatingFile extends OutputStream {
             out.close();
             out = fresh;
         } catch (IOException e) {
-            log.error("log_file not opened again: {}", DurableFiles.explain(e));
+            log.error("failed to reopen log file: error=\"{}\"", DurableFiles.explain(e));
         }
     }
 
@@ -122,7 +125,8 @@ final class RotatingFile extends OutputStream {
 
     private void rotate() {
         toBeOpened = true;
-        // Also when it fails: the next line would be the complaint.
+        // Reset the counters even if rotation fails, or the error message would trigger another
+        // rotation.
         startCounting();
         try {
             if (config.rotateMaxFiles() < 0) {
@@ -135,7 +139,7 @@ final class RotatingFile extends OutputStream {
                 deleteOldest(Math.max(0, config.rotateMaxFiles()));
             }
         } catch (IOException | UncheckedIOException e) {
-            log.error("log_file not rotated: {}", DurableFiles.explain(e));
+            log.error("failed to rotate log file: error=\"{}\"", DurableFiles.explain(e));
         }
     }
 

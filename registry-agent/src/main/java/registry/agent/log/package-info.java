@@ -1,4 +1,4 @@
-/** The log: its lines, levels and files. */
+/** The agent's log format, log levels and log file rotation. */
 @NullMarked
 package registry.agent.log;
 

@@ -4,50 +4,57 @@ import java.time.Duration;
 import java.util.function.LongSupplier;
 
 /**
- * Collects the old generation of the heap when it has grown. The serial collector by itself lets it
- * grow to the largest heap first: an agent at rest gets there within a day, a busy server within
- * seconds.
+ * A background task that triggers a full garbage collection when the heap has grown. On its own,
+ * the serial collector lets the old generation grow to the maximum heap size first, which takes
+ * about a day on an idle agent and seconds on a busy server.
  */
 public final class HeapTrimmer {
     private static final Duration PAUSE = Duration.ofSeconds(1);
     private static final long MB = 1 << 20;
 
     /**
-     * For a burst, besides half of the heap. A collection takes as much CPU as thirty of the first
-     * writes: the first thousand come first.
+     * The growth that is allowed under load, in addition to half of the heap size. A collection
+     * costs as much CPU as 30 writes just after startup, so this lets about the first 1,000 writes
+     * finish without one.
      */
     private static final long BURST = 32 * MB;
 
     /**
-     * To collect a larger heap stops the agent for longer than a tenth of a second. That pays when
-     * half of it is new.
+     * The heap size above which a collection pauses the agent for more than 100 ms. A larger heap
+     * is collected only when it has doubled.
      */
     private static final long SMALL = 80 * MB;
 
-    /** So many looks without growth are rest: little is collected then, too. */
+    /**
+     * The number of consecutive checks without growth after which the agent is considered idle, and
+     * even small growth is collected.
+     */
     private static final int REST = 10;
 
     private final LongSupplier heap;
     private final Runnable collection;
 
-    /** After the last collection, in bytes. */
+    /** The heap size in bytes after the last collection. */
     private long collected;
 
-    /** When last looked at, in bytes. */
+    /** The heap size in bytes at the last check. */
     private long size;
 
-    /** Looks since the heap has last grown. */
+    /** The number of checks since the heap last grew. */
     private int still;
 
     /**
-     * @param heap its size in bytes
-     * @param collection makes the heap as small as it can be
+     * Creates a trimmer.
+     *
+     * @param heap the supplier of the current heap size in bytes
+     * @param collection the action that runs a full collection and shrinks the heap
      */
     HeapTrimmer(LongSupplier heap, Runnable collection) {
         this.heap = heap;
         this.collection = collection;
         size = heap.getAsLong();
-        // What the start has left is collected at the first rest.
+        // Start with a lower baseline, so that the garbage from startup is collected when the
+        // agent first becomes idle.
         collected = size - 2 * MB;
     }
 
@@ -67,10 +74,13 @@ public final class HeapTrimmer {
                 });
     }
 
-    /** Collects the heap if it has grown by much, or by a little and the agent rests. */
+    /**
+     * Runs a collection if the heap has grown substantially, or if it has grown slightly and the
+     * agent is idle.
+     */
     void look() {
         long now = heap.getAsLong();
-        // The JVM may have collected it.
+        // The JVM may have shrunk the heap on its own.
         collected = Math.min(collected, now);
         still = now > size ? 0 : still + 1;
         size = now;

@@ -6,44 +6,50 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** The end of the agent: who requests it, and who waits until the agent has left the cluster. */
+/**
+ * The coordinator of agent shutdown between the threads that request it and the thread that
+ * performs it. This class is thread-safe.
+ */
 public final class Shutdown {
     private static final Duration ANSWER_LIMIT = Duration.ofSeconds(2);
 
-    /** Whether the agent shall leave the cluster. */
+    /** The first shutdown request. Its value is whether the agent should leave the cluster. */
     private final CompletableFuture<Boolean> requested = new CompletableFuture<>();
 
     private final CompletableFuture<Void> left = new CompletableFuture<>();
 
-    /** Threads of HTTP requests that wait for {@link #left}; each then writes its answer. */
+    /**
+     * The HTTP request threads that are waiting for {@link #left} before they write their
+     * responses.
+     */
     private final Queue<Thread> leaveRequests = new ConcurrentLinkedQueue<>();
 
     private final AtomicBoolean bySignal = new AtomicBoolean();
 
     /**
-     * Ends the agent; returns at once.
+     * Requests shutdown without blocking. Only the first request takes effect.
      *
-     * @param gracefully the agent leaves the cluster first
+     * @param gracefully whether the agent leaves the cluster first
      */
     public void request(boolean gracefully) {
         requested.complete(gracefully);
     }
 
-    /** The same for a signal; false for all but the first. */
+    /** Requests shutdown because of a signal, and returns whether this is the first such signal. */
     boolean requestBySignal(boolean gracefully) {
         boolean isFirst = bySignal.compareAndSet(false, true);
         request(gracefully);
         return isFirst;
     }
 
-    /** Ends the agent gracefully; returns when it has left the cluster. */
+    /** Requests a graceful shutdown and blocks until the agent has left the cluster. */
     public void requestAndWait() {
         leaveRequests.add(Thread.currentThread());
         request(true);
         left.join();
     }
 
-    /** Waits for the first request; true for a graceful one. */
+    /** Blocks until shutdown is requested, and returns whether it should be graceful. */
     public boolean await() {
         return requested.join();
     }
@@ -52,7 +58,10 @@ public final class Shutdown {
         return bySignal.get();
     }
 
-    /** Lets clients that requested the end get their answer before connections are closed. */
+    /**
+     * Releases the threads in {@link #requestAndWait}, and gives each up to two seconds to send its
+     * response before connections are closed.
+     */
     public void answerRequests() {
         left.complete(null);
         try {

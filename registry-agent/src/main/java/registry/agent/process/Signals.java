@@ -10,9 +10,10 @@ import registry.agent.config.AgentConfig.ProcessConfig;
 import registry.common.os.SignalHandler;
 
 /**
- * SIGHUP reloads, and SIGUSR1 writes the metrics to the log: both as soon as the agent has started.
- * SIGINT and SIGTERM end the agent, gracefully or not as configured; the second of them ends it at
- * once with exit code 1. Source: Consul 1.9.8.
+ * The agent's signal handlers, which follow Consul 1.9.8. SIGHUP reloads the configuration, and
+ * SIGUSR1 logs the metrics. Both are deferred until the agent has started. SIGINT and SIGTERM stop
+ * the agent, gracefully or not according to the configuration. A second SIGINT or SIGTERM exits
+ * immediately with status 1.
  */
 public final class Signals {
     private static final Logger log = LoggerFactory.getLogger(Signals.class);
@@ -21,19 +22,22 @@ public final class Signals {
 
     private final CompletableFuture<Actions> started = new CompletableFuture<>();
 
-    /** Begins to listen; has to return before the configuration is read. */
+    /** Installs the SIGHUP and SIGUSR1 handlers. Call this before reading the configuration. */
     public Signals() {
         on("HUP", () -> started.join().reload().run());
         on("USR1", () -> started.join().logMetrics().run());
     }
 
-    /** From now on signals end the agent in order. */
+    /** Installs the SIGINT and SIGTERM handlers, which request an orderly shutdown. */
     public void end(Shutdown shutdown, ProcessConfig config) {
         on("INT", () -> end(shutdown, "interrupt", !config.skipLeaveOnInterrupt()));
         on("TERM", () -> end(shutdown, "terminated", config.leaveOnTerminate() && !isReplaced()));
     }
 
-    /** Whether a package has brought another version, which starts when this process has ended. */
+    /**
+     * Returns whether this process's executable has been replaced, as in a package upgrade. The
+     * agent then does not leave the cluster, because the new version is about to start.
+     */
     private static boolean isReplaced() {
         try {
             return Files.notExists(Files.readSymbolicLink(Path.of("/proc/self/exe")));
@@ -42,7 +46,10 @@ public final class Signals {
         }
     }
 
-    /** The agent can do what signals ask for. */
+    /**
+     * Provides the actions for SIGHUP and SIGUSR1 once the agent has started, which releases any
+     * deferred signals.
+     */
     public void started(Runnable reload, Runnable logMetrics) {
         started.complete(new Actions(reload, logMetrics));
     }
@@ -51,7 +58,10 @@ public final class Signals {
         try {
             SignalHandler.install(signal, action);
         } catch (ReflectiveOperationException e) {
-            log.warn("signal not handled: signal={} error={}", signal, e.toString());
+            log.warn(
+                    "failed to install signal handler: signal={} error=\"{}\"",
+                    signal,
+                    e.toString());
         }
     }
 

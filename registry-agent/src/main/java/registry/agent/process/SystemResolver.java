@@ -12,9 +12,9 @@ import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 
 /**
- * Resolves the names of hosts as the system does, by {@code nsswitch.conf}. Without it the JVM
- * would take the resolver that the library of the DNS server offers, which asks the servers of
- * {@code resolv.conf} alone.
+ * A resolver provider that makes the JVM use the system resolver, and therefore {@code
+ * nsswitch.conf}. Without it, the JVM would select the provider from the dnsjava library, which
+ * queries only the servers in {@code resolv.conf}.
  */
 public final class SystemResolver extends InetAddressResolverProvider {
     @Override
@@ -23,8 +23,9 @@ public final class SystemResolver extends InetAddressResolverProvider {
     }
 
     /**
-     * @param ownName of this host. JGroups looks it up when it is loaded, and needs no answer: a
-     *     DNS server that is silent must not hold up the start for ten seconds.
+     * Wraps the system resolver with a one-second timeout for the local host name. JGroups looks up
+     * that name when it is loaded but does not need the result, and an unresponsive DNS server
+     * would delay startup by ten seconds.
      */
     static InetAddressResolver resolver(InetAddressResolver system, String ownName) {
         return new InetAddressResolver() {

@@ -18,9 +18,9 @@ import registry.rpc.membership.MembershipView.Peer;
 import registry.rpc.membership.MembershipView.State;
 
 /**
- * Reports to systemd when this agent is ready, what it waits for, and that it still answers. Its
- * thread runs only under systemd. The watchdog message follows an answer of the agent's own HTTP
- * API, so that systemd restarts an agent that hangs.
+ * The reporter of this agent's readiness, status line and watchdog pings to systemd. Its thread
+ * runs only under systemd. A watchdog ping is sent only after the agent's HTTP API has responded,
+ * so that systemd restarts an agent that hangs.
  */
 public final class SystemdStatus implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(SystemdStatus.class);
@@ -44,7 +44,11 @@ public final class SystemdStatus implements AutoCloseable {
     }
 
     /**
-     * @param api the agent's own address, asked for the watchdog; null for none
+     * Marks the agent as ready and enables watchdog pings.
+     *
+     * @param api a client for this agent's HTTP API, which is called before each watchdog ping;
+     *     null to skip that check
+     * @param text the supplier of the status line
      */
     public void ready(@Nullable RegistryClient api, Supplier<String> text) {
         this.api = api;
@@ -74,7 +78,7 @@ public final class SystemdStatus implements AutoCloseable {
 
     private void report() {
         long watchdog = systemd.watchdog().toNanos();
-        // Three signs of life in the time of the watchdog, of which two may be late.
+        // Send three pings per watchdog timeout, so that two of them may be late.
         long between = watchdog / 3;
         long period = watchdog == 0 ? PERIOD.toNanos() : Math.min(PERIOD.toNanos(), watchdog / 6);
         long last = System.nanoTime();
@@ -88,7 +92,7 @@ public final class SystemdStatus implements AutoCloseable {
                 }
             }
         } catch (InterruptedException e) {
-            log.debug("no more reports to systemd");
+            log.debug("stopped reporting status to systemd");
         }
     }
 
@@ -97,14 +101,20 @@ public final class SystemdStatus implements AutoCloseable {
         if (asked == null || answers(asked, Duration.ofNanos(timeoutNanos))) {
             return true;
         }
-        log.warn("the HTTP API does not answer the agent itself: address={}", asked.agent());
+        log.warn(
+                "skipping systemd watchdog ping because the local HTTP API is not "
+                        + "responding: address={}",
+                asked.agent());
         return false;
     }
 
-    /** Whether anything comes back; a refusal by a limit or a blocked route is an answer too. */
+    /**
+     * Returns false if the connection is refused or the request times out. Any other outcome,
+     * including rejection by a limit or a blocked endpoint, shows that the API is responsive.
+     */
     static boolean answers(RegistryClient api, Duration timeout) {
         try {
-            // It needs no token, whose rights only the servers know.
+            // This endpoint requires no ACL token, so the check does not depend on the servers.
             api.get("/v1/agent/version", timeout);
             return true;
         } catch (ConnectException | SocketTimeoutException e) {
@@ -118,10 +128,10 @@ public final class SystemdStatus implements AutoCloseable {
     }
 
     /**
-     * The status line for users.
+     * Returns the status line that {@code systemctl status} shows.
      *
-     * @param expect {@code bootstrap_expect}; 0 on a client agent
-     * @param leader address of the leader's server port; empty while there is none
+     * @param expect the value of {@code bootstrap_expect}; 0 on a client agent
+     * @param leader the leader's RPC address, or an empty string if there is no leader
      */
     public static String describe(
             boolean server, int expect, String leader, List<Peer> members, int services) {
@@ -149,7 +159,7 @@ public final class SystemdStatus implements AutoCloseable {
         }
         int missing = expect - servers.size();
         return missing > 0
-                ? "waiting for %s: %d of %d are here"
+                ? "waiting for %s: %d of %d found"
                         .formatted(count(missing, "more server"), servers.size(), expect)
                 : "waiting for a leader among " + count(servers.size(), "server");
     }

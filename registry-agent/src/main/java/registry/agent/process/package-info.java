@@ -1,4 +1,7 @@
-/** The agent as a process of its system: start, signals, systemd, memory and end. */
+/**
+ * The agent's integration with the operating system: signals, shutdown, systemd, name resolution
+ * and heap size.
+ */
 @NullMarked
 package registry.agent.process;
 

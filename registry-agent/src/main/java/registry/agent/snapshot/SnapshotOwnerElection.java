@@ -7,15 +7,17 @@ import java.util.function.BooleanSupplier;
 import registry.rpc.membership.MembershipView;
 
 /**
- * Whose turn it is to save snapshots: of the servers that are configured to and alive, the first by
- * name. So they stay in one place, whoever leads. In a divided network there may be two.
+ * The rule that decides whether this server saves the scheduled snapshots. Among the live servers
+ * that are configured to save them, the first by name is the owner, so the snapshots stay on one
+ * server when the Raft leader changes. During a network partition, there may be more than one
+ * owner.
  */
 public record SnapshotOwnerElection(MembershipView members, String self)
         implements BooleanSupplier {
-    /** By which members recognise such servers. */
+    /** The gossip tag that marks a server as a candidate. */
     private static final String TAG = "snapshot_agent";
 
-    /** Tells the others that this server takes part. */
+    /** Adds the candidate tag to this server's gossip tags. */
     public static void announce(SortedMap<String, String> tags) {
         tags.put(TAG, "1");
     }

@@ -14,13 +14,14 @@ import registry.api.json.GoDuration;
 import registry.common.os.DurableFiles;
 
 /**
- * Saves a snapshot whenever the newest one is as old as the interval, while it is this process's
- * turn. One that fails is tried again soon.
+ * A background task that saves a snapshot whenever the newest one is at least one interval old,
+ * provided that this process is the snapshot owner. A failed snapshot is retried after a minute, or
+ * after the interval if that is shorter.
  */
 public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(SnapshotScheduler.class);
 
-    /** How soon one that has failed is tried again, and a change of turns is noticed. */
+    /** The maximum delay before a failed snapshot is retried. */
     private static final Duration RETRY = Duration.ofMinutes(1);
 
     private static final Duration LOOK = Duration.ofSeconds(5);
@@ -38,7 +39,10 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     private volatile int failures;
 
     /**
-     * @param isMyTurn true in one process at a time
+     * Creates a scheduler without starting it.
+     *
+     * @param isOwner whether this process currently saves the snapshots; normally true in one
+     *     process at a time
      */
     public SnapshotScheduler(
             SnapshotStore store,
@@ -55,7 +59,7 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     }
 
     public void start() {
-        // A platform thread, because it blocks on the disk (see DiskIo).
+        // Use a platform thread, because this task blocks on disk I/O (see DiskIo).
         thread = Thread.ofPlatform().daemon().name("snapshot-agent").start(this::run);
     }
 
@@ -76,7 +80,8 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     /**
      * Saves a snapshot if one is due.
      *
-     * @return null when none was due, else what became of it: an empty text, or why it failed
+     * @return null if no snapshot was due, an empty string on success, or the error message on
+     *     failure
      */
     @Nullable String step() throws InterruptedException {
         Instant now = clock.instant();
@@ -102,7 +107,7 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
             failures++;
             String why = e instanceof ApiException known ? known.text() : DurableFiles.explain(e);
             log.error(
-                    "snapshot not saved, the older ones stay: retry_in={} error={}",
+                    "failed to save snapshot: retry_in={} error=\"{}\"",
                     GoDuration.format(retry),
                     why);
             return why;
@@ -120,19 +125,26 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
         }
         Instant newest = store.newest().orElse(null);
         if (newest != null && (last == null || newest.isAfter(last))) {
-            // After a restart, or when another process had its turn in the same directory.
+            // The snapshot was saved before a restart, or by another process that shares the
+            // directory.
             last = newest;
             lastSuccess = newest;
         }
         return last == null || hasPassed(interval, last, now);
     }
 
-    /** Also when the clock was set back to before {@code since}. */
+    /**
+     * Returns whether {@code time} has elapsed since {@code since}, or the clock has been set back
+     * to before it.
+     */
     private static boolean hasPassed(Duration time, Instant since, Instant now) {
         return now.isBefore(since) || !now.isBefore(since.plus(time));
     }
 
-    /** Shown where the turn is: elsewhere the last one may be long ago, and all is well. */
+    /**
+     * Reports the metrics only on the current owner. On other servers, an old last success is
+     * normal.
+     */
     @Override
     public void read(Sink sink) {
         if (!isMyTurn.getAsBoolean()) {

@@ -30,33 +30,38 @@ import registry.common.os.PrivateFiles;
 import registry.server.snapshot.SnapshotArchive;
 
 /**
- * A directory of snapshots. Each one is written beside the others, verified, and takes its name
- * then: {@code consul-NANOSECONDS.snap}, as Consul names its own. Old ones go only when a new one
- * is complete.
+ * A directory of snapshots. Each snapshot is written to a temporary file, verified, and then
+ * renamed atomically to {@code consul-NANOSECONDS.snap}, which is Consul's naming scheme. Old
+ * snapshots are deleted only after a new one is complete.
  *
- * @param directory takes each snapshot until the command has taken it, unless a path is configured
+ * @param directory the directory that holds each snapshot while the configured command runs;
+ *     replaced by the configured path if there is one
  */
 public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     private static final Pattern NAME = Pattern.compile("consul-(\\d{1,19})\\.snap");
     private static final String PARTIAL = ".partial";
 
-    /** What was not written to for so long is of a process that has ended. */
+    /**
+     * The time without modification after which a partial file is assumed to belong to a process
+     * that has exited.
+     */
     private static final Duration ABANDONED = Duration.ofHours(1);
 
     private static final Duration MIN_COMMAND_TIME = Duration.ofMinutes(1);
     private static final int MAX_OUTPUT = 1000;
 
-    /** Writes a snapshot of the servers' state. */
+    /** A source that writes a snapshot of the server state. */
     @FunctionalInterface
     public interface Source {
         void writeTo(OutputStream out) throws IOException, InterruptedException;
     }
 
     /**
-     * A snapshot that is complete.
+     * A completed snapshot.
      *
-     * @param id nanoseconds since 1970; above that of each older one
-     * @param index of the state in it
+     * @param id the time in nanoseconds since the epoch, increased if necessary to exceed all IDs
+     *     in the directory
+     * @param index the Raft index of the state in the snapshot
      */
     public record Saved(long id, long index, long bytes) {}
 
@@ -66,7 +71,10 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         directory = Objects.requireNonNullElse(config.path(), directory);
     }
 
-    /** When the newest snapshot here was saved. */
+    /**
+     * Returns the time at which the newest snapshot was saved, or an empty result if there are no
+     * snapshots.
+     */
     public Optional<Instant> newest() throws IOException {
         return all().stream().findFirst().map(each -> Instant.ofEpochSecond(0, each.id));
     }
@@ -75,7 +83,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         return all().stream().findFirst().map(Named::file);
     }
 
-    /** The newest first. */
+    /** Lists the snapshots, newest first. */
     private List<Named> all() throws IOException {
         List<Named> all = new ArrayList<>();
         if (!Files.isDirectory(directory)) {
@@ -94,9 +102,11 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     }
 
     /**
-     * Saves one more, and removes those that are too many.
+     * Saves a snapshot, runs the configured command, and deletes the snapshots that exceed the
+     * retention count. Blocks.
      *
-     * @throws IOException with the reason; the older ones are all there then
+     * @throws IOException if any step fails. No older snapshot is deleted unless saving and the
+     *     command have succeeded.
      */
     public Saved save(Source source, Instant now) throws IOException, InterruptedException {
         Files.createDirectories(directory);
@@ -138,7 +148,10 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         }
     }
 
-    /** Only its owner may read it: it holds all that is secret. */
+    /**
+     * Writes and fsyncs the snapshot. Only the owner may read the file, because it contains
+     * secrets.
+     */
     private static void write(Source source, Path partial)
             throws IOException, InterruptedException {
         try (FileChannel channel =
@@ -158,7 +171,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         try (InputStream in = Files.newInputStream(file)) {
             return SnapshotArchive.inspect(in).info().index();
         } catch (IOException e) {
-            throw new IOException("what was saved is not whole: " + e.getMessage(), e);
+            throw new IOException("snapshot verification failed: " + e.getMessage(), e);
         }
     }
 
@@ -171,7 +184,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         List<String> program = List.of("env", variable, "/bin/sh", "-c", config.command());
         CheckResult result = ScriptCheck.run(program, Duration.ofMillis(millis), MAX_OUTPUT);
         if (!result.status().equals(HealthCheck.PASSING)) {
-            throw new IOException("the command failed: " + result.output().strip());
+            throw new IOException("snapshot command failed: " + result.output().strip());
         }
     }
 

@@ -1,4 +1,4 @@
-/** Snapshots that are saved on a schedule. */
+/** Scheduled snapshots of the server state. */
 @NullMarked
 package registry.agent.snapshot;
 

@@ -7,10 +7,10 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
 /**
- * The servers, for what the agent does by itself: requests without a token get one of the agent's
- * own.
+ * A server client for the agent's internal requests, which adds one of the agent's tokens to any
+ * request that has none.
  *
- * @param secret of that token; empty for none
+ * @param secret the supplier of the token's secret ID, which is empty if there is no token
  */
 public record AgentTokenClient(ServerClient serverClient, Supplier<String> secret)
         implements ServerClient.Forwarding {

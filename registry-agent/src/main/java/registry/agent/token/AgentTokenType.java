@@ -5,17 +5,17 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
-/** What an agent sends a token of its own for. */
+/** The purposes for which an agent can be configured with an ACL token. */
 public enum AgentTokenType {
-    /** Requests, DNS and services without a token. */
+    /** The fallback token for requests, DNS queries and services that have no other token. */
     DEFAULT("acl_token"),
-    /** The agent's own entries in the catalogue. */
+    /** The token with which the agent maintains its node in the catalog. */
     AGENT("acl_agent_token"),
-    /** Lets this agent be managed while no server answers. */
+    /** The token that allows operators to manage this agent while the servers are unavailable. */
     AGENT_RECOVERY("recovery", "agent_master", "master", "acl_agent_master_token"),
-    /** Copies tokens from the primary datacenter. */
+    /** The token for ACL replication from the primary datacenter. */
     REPLICATION("acl_replication_token"),
-    /** Services and checks of files that have no token. */
+    /** The token for services and checks in configuration files that do not specify one. */
     CONFIG_FILE_SERVICE_REGISTRATION,
     DNS;
 
@@ -25,7 +25,7 @@ public enum AgentTokenType {
         this.others = List.of(others);
     }
 
-    /** The use that a request names, in any version's words. */
+    /** Returns the type with the given name, including the names used by older Consul versions. */
     public static Optional<AgentTokenType> of(String name) {
         return Arrays.stream(values())
                 .filter(use -> use.toString().equals(name) || use.others.contains(name))

@@ -16,15 +16,15 @@ import registry.common.os.DiskIo;
 import registry.common.os.DurableFiles;
 
 /**
- * This agent's own tokens: those of the configuration, and over them those set over HTTP, which are
- * kept in a file of the data directory that only its owner may read. Used by any thread.
+ * This agent's ACL tokens. Tokens set through the HTTP API override those in the configuration, and
+ * are persisted in an owner-only file in the data directory. This class is thread-safe.
  */
 public final class AgentTokens {
     private static final Logger log = LoggerFactory.getLogger(AgentTokens.class);
     private static final String FILE = "acl-tokens.json";
     private static final String NODE_FILE = "acl-node-secret";
 
-    /** Is there while the servers have access control. */
+    /** The name of the marker file that exists while ACLs are enabled on the servers. */
     private static final String MARK = "acl-enabled";
 
     private final Path file;
@@ -32,13 +32,15 @@ public final class AgentTokens {
 
     private final String nodeSecret;
 
-    // Read for each request without a lock; the maps never change.
+    // These maps are never modified, only replaced, so requests can read them without locking.
     private volatile Map<AgentTokenType, String> set = Map.of();
     private volatile Map<AgentTokenType, String> configured;
 
     /**
-     * @param configured secrets; empty for none
-     * @throws IOException when a file is there and can't be read, or can't be made
+     * Loads the persisted tokens, and creates the node secret if it does not exist.
+     *
+     * @param configured the secrets from the configuration; an empty string means no token
+     * @throws IOException if an existing file cannot be read or the node secret cannot be written
      */
     public AgentTokens(Path dataDir, Map<AgentTokenType, String> configured) throws IOException {
         this.file = dataDir.resolve(FILE);
@@ -50,7 +52,10 @@ public final class AgentTokens {
         }
     }
 
-    /** The servers bind the node to the first secret that they hear of, so it is kept. */
+    /**
+     * Loads or creates the node secret. It must be persistent, because the servers bind the node to
+     * the first secret that they see.
+     */
     private static String nodeSecret(Path file) throws IOException {
         String kept = Files.exists(file) ? Files.readString(file).strip() : "";
         if (!kept.isEmpty()) {
@@ -72,7 +77,7 @@ public final class AgentTokens {
                         known.put(use, secret);
                         if (!configured.getOrDefault(use, "").isEmpty()) {
                             log.warn(
-                                    "the token set over HTTP is used, not that of the configuration: use={}",
+                                    "persisted token from the HTTP API overrides the configured token: type={}",
                                     use);
                         }
                     });
@@ -80,12 +85,17 @@ public final class AgentTokens {
         set = Map.copyOf(known);
     }
 
-    /** Whether the servers had access control when this agent last heard of it. */
+    /**
+     * Returns whether ACLs were enabled on the servers when this agent last learned their status.
+     */
     public boolean areNeeded() {
         return Files.exists(mark);
     }
 
-    /** Remembers that for the next start, when servers may be out of reach. */
+    /**
+     * Persists whether ACLs are enabled, for use at the next startup, when the servers may be
+     * unreachable. A failure is only logged.
+     */
     public void setNeeded(boolean needed) {
         try {
             if (needed) {
@@ -94,16 +104,20 @@ public final class AgentTokens {
                 DiskIo.run(() -> Files.deleteIfExists(mark));
             }
         } catch (IOException e) {
-            log.warn("can't keep whether access control is on: file={}", mark, e);
+            log.warn("failed to persist ACL status: file={}", mark, e);
         }
     }
 
-    /** The secret of this node's token, whose digest the other members have to know. */
+    /** Returns the secret of this node's token. Other members learn only its digest. */
     public String nodeSecret() {
         return nodeSecret;
     }
 
-    /** The secret for a use, or what stands in for it; empty for none. */
+    /**
+     * Returns the secret for a token type, or an empty string if there is none. The agent token
+     * falls back to the node secret. The DNS and service registration tokens fall back to the
+     * default token.
+     */
     public String secret(AgentTokenType use) {
         String own = set.get(use);
         if (own == null) {
@@ -120,10 +134,11 @@ public final class AgentTokens {
     }
 
     /**
-     * Changes a secret for good.
+     * Sets a token and persists it.
      *
-     * @param secret empty to use that of the configuration again
-     * @throws IOException when it can't be kept; nothing has changed then
+     * @param secret the new secret, or an empty string to revert to the configured token
+     * @throws IOException if the token cannot be persisted, in which case the previous token stays
+     *     in effect
      */
     public synchronized void set(AgentTokenType use, String secret) throws IOException {
         var next = new EnumMap<AgentTokenType, String>(AgentTokenType.class);
@@ -143,7 +158,7 @@ public final class AgentTokens {
         DurableFiles.replace(file, Json.writePretty(named));
     }
 
-    /** Takes over the tokens of a configuration that was loaded again. */
+    /** Replaces the configured tokens after a configuration reload. */
     public void reload(Map<AgentTokenType, String> next) {
         configured = next;
     }

@@ -10,7 +10,10 @@ import java.util.TreeMap;
 import registry.rpc.membership.MembershipView;
 import registry.server.acl.StateTokenResolver;
 
-/** The gossip members, to whom this agent also announces facts of its own. */
+/**
+ * A {@link MembershipView} decorator that adds this agent's metadata to the facts that are
+ * published through gossip.
+ */
 public final class MemberMetadataPublisher implements MembershipView {
     private final MembershipView members;
 
@@ -20,7 +23,7 @@ public final class MemberMetadataPublisher implements MembershipView {
     @GuardedBy("this")
     private SortedMap<String, String> others = new TreeMap<>();
 
-    /** Announces the digest of the secret, which is that of the token of this node. */
+    /** Creates a publisher whose facts include the digest of this node's token secret. */
     public MemberMetadataPublisher(MembershipView members, String secret) {
         this.members = members;
         own.put(StateTokenResolver.NODE_FACT, StateTokenResolver.digest(secret));
@@ -54,15 +57,16 @@ public final class MemberMetadataPublisher implements MembershipView {
         members.publish(all);
     }
 
-    /**
-     * @param facts of this agent itself, which replace those of the same names
-     */
+    /** Adds or replaces facts about this agent and publishes them. */
     public synchronized void announce(Map<String, String> facts) {
         own.putAll(facts);
         publish(others);
     }
 
-    /** Announces up to four facts, which replace all those with the same prefix. */
+    /**
+     * Replaces all facts that have the prefix with at most four new ones, and publishes them. Keys
+     * and values are truncated to 200 characters.
+     */
     public synchronized void announce(String prefix, Map<String, String> facts) {
         own.keySet().removeIf(fact -> fact.startsWith(prefix));
         for (var fact : facts.entrySet().stream().limit(4).toList()) {

@@ -1,4 +1,4 @@
-/** The tokens that an agent sends itself. */
+/** The ACL tokens that the agent uses for its own requests. */
 @NullMarked
 package registry.agent.token;
 

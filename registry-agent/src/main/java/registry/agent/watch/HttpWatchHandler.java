@@ -14,13 +14,16 @@ import registry.api.json.Json;
 import registry.common.net.GoUrl;
 import registry.common.tls.ClientTls;
 
-/** Sends each result as {@code http_handler_config} says, the index in {@code X-Consul-Index}. */
+/**
+ * A watch handler that sends each result to the endpoint in {@code http_handler_config}, with the
+ * index in the {@code X-Consul-Index} header.
+ */
 record HttpWatchHandler(JsonNode config) implements WatchHandler {
     @Override
     public boolean handle(long index, JsonNode result) throws IOException, InterruptedException {
         GoUrl url = url();
         var header = new TreeMap<String, List<String>>(String.CASE_INSENSITIVE_ORDER);
-        // Some servers, as that of GitHub, refuse requests without one.
+        // Some servers, such as GitHub's, reject requests without a User-Agent.
         header.put("User-Agent", List.of("registry"));
         header.put("Content-Type", List.of("application/json"));
         header.put("X-Consul-Index", List.of(Long.toUnsignedString(index)));
@@ -36,9 +39,10 @@ record HttpWatchHandler(JsonNode config) implements WatchHandler {
         long end = System.nanoTime() + timeout.toNanos();
         int status = new HttpCheckClient(url, method, header, body, tls, end, 0).run().code();
         if (status < 200 || status > 299) {
-            // User, password, path and query may be secrets.
+            // Report only the scheme and host, because the rest of the URL may contain secrets.
             throw new IOException(
-                    "%s://%s answered %d".formatted(url.scheme(), url.host(), status));
+                    "%s://%s responded with HTTP status %d"
+                            .formatted(url.scheme(), url.host(), status));
         }
         return true;
     }
@@ -47,7 +51,8 @@ record HttpWatchHandler(JsonNode config) implements WatchHandler {
         try {
             return GoUrl.parse(config.path("path").asText());
         } catch (IllegalArgumentException e) {
-            throw new IOException("http_handler_config.path is no URL: " + e.getMessage(), e);
+            throw new IOException(
+                    "http_handler_config.path is not a valid URL: " + e.getMessage(), e);
         }
     }
 }

@@ -16,18 +16,18 @@ import registry.common.os.DiskIo;
 import registry.common.os.HostEnvironment;
 
 /**
- * Runs a program for each result: compact JSON and a newline on its standard input, the index in
- * {@code CONSUL_INDEX}. It fails when the program does.
+ * A watch handler that runs a command for each result. The command receives compact JSON and a
+ * newline on stdin, and the index in {@code CONSUL_INDEX}. A nonzero exit status is a failure.
  *
- * @param output gets the last 4 KiB that the program has written, when it has ended; null for the
- *     standard output and error of this process
+ * @param output the consumer of the last 4 KiB of the command's output after it exits, or null to
+ *     inherit this process's stdout and stderr
  */
 public record ScriptWatchHandler(List<String> command, @Nullable Consumer<String> output)
         implements WatchHandler {
     private static final int MAX_OUTPUT = 4096;
     private static final Duration GRACE = Duration.ofSeconds(1);
 
-    /** Splits a command into words, as a shell does. */
+    /** Returns the command line that runs a script with {@code /bin/sh -c}. */
     public static List<String> inShell(String script) {
         return List.of("/bin/sh", "-c", script);
     }
@@ -49,7 +49,7 @@ public record ScriptWatchHandler(List<String> command, @Nullable Consumer<String
             Thread reader = written.read(process.getInputStream());
             feed(process, result);
             int code = process.waitFor();
-            // Its background processes may keep the pipe open for ever.
+            // Limit the wait, because background processes may keep the pipe open indefinitely.
             reader.join(GRACE);
             if (output != null) {
                 output.accept(written.text());
@@ -59,7 +59,7 @@ public record ScriptWatchHandler(List<String> command, @Nullable Consumer<String
             }
             return true;
         } finally {
-            // Interrupted before its end: the program is killed.
+            // Kill the command if this thread was interrupted before it exited.
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             process.destroyForcibly();
         }
@@ -70,7 +70,7 @@ public record ScriptWatchHandler(List<String> command, @Nullable Consumer<String
             in.write(Json.write(result));
             in.write('\n');
         } catch (IOException e) {
-            // A program that does not read its input is fine.
+            // The command is not required to read its input.
         }
     }
 }

@@ -3,14 +3,17 @@ package registry.agent.watch;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 
-/** What a watch does with a result: one call at a time, on the watch's own thread. */
+/**
+ * The action that a watch performs for each result. Calls are made one at a time on the watch's
+ * thread.
+ */
 public interface WatchHandler {
     /**
-     * Handles a result. Changes that happen during the call are combined in the next call.
+     * Handles a result. Changes that occur during the call are coalesced into the next call.
      *
      * @param index the result's {@code X-Consul-Index}
-     * @return false to end the watch
-     * @throws IOException when the handler could not be run or failed
+     * @return true to continue watching, false to stop
+     * @throws IOException if the handler fails or cannot be run
      */
     boolean handle(long index, JsonNode result) throws IOException, InterruptedException;
 }

@@ -9,17 +9,20 @@ import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Answer;
 
 /**
- * Repeats a blocking query and hands each new result to a handler. Run by one thread, which it
- * blocks; an interrupt ends it. Source: Consul 1.9.8.
+ * A loop that repeats a blocking query and passes each changed result to a handler. Failed queries
+ * are retried with quadratic backoff. The behavior follows Consul 1.9.8.
  */
 public final class WatchLoop {
     private static final Duration RETRY = Duration.ofSeconds(5);
     private static final Duration MAX_RETRY = Duration.ofMinutes(3);
 
-    /** How long after a restart this node may take until it is registered as before. */
+    /** The time allowed after a restart for this node to register its services and checks again. */
     private static final Duration SETTLE = Duration.ofSeconds(3);
 
-    /** Above the longest wait of a server, 10m, and its random part. */
+    /**
+     * The request timeout, which exceeds the maximum wait of a blocking query (10 minutes) plus its
+     * jitter.
+     */
     private static final Duration PATIENCE = Duration.ofMinutes(11);
 
     private final WatchPlan plan;
@@ -29,17 +32,18 @@ public final class WatchLoop {
     private final BiConsumer<IOException, Duration> trouble;
     private final Pause pause;
 
-    /** How time passes between attempts. */
+    /** A replacement for {@link Thread#sleep(Duration)} that tests can control. */
     interface Pause {
         void pass(Duration time) throws InterruptedException;
     }
 
     /**
-     * A watch that begins with the present state.
+     * Creates a watch that starts from the current state.
      *
-     * @param definition without faults
-     * @param pastEvents whether the handler also gets events that were fired before
-     * @param trouble receives each failed query with the time until the next one
+     * @param definition a valid watch definition
+     * @param pastEvents whether the handler also receives events that were fired before the watch
+     *     started
+     * @param errorListener the consumer of each query failure and the delay before the retry
      */
     public WatchLoop(
             WatchDefinition definition,
@@ -67,9 +71,10 @@ public final class WatchLoop {
     }
 
     /**
-     * Runs until the handler ends it.
+     * Runs the watch on the calling thread until the handler returns false or the thread is
+     * interrupted.
      *
-     * @throws IOException from the handler
+     * @throws IOException if the handler fails
      */
     public void run() throws IOException, InterruptedException {
         long index = 0;
@@ -98,7 +103,8 @@ public final class WatchLoop {
                 continue;
             }
             if (Long.compareUnsigned(current, since) < 0) {
-                // The agent's history was replaced: whatever it is now, ask for it without waiting.
+                // The index went backward, for example after a snapshot restore. Reset it so that
+                // the next query does not block.
                 index = 0;
             }
             JsonNode fresh = seen.newIn(result);
@@ -117,13 +123,18 @@ public final class WatchLoop {
         }
     }
 
-    /** At least 1: to ask with 0 is not to wait. */
+    /**
+     * Returns the index of a response. An index of 0 becomes 1, because a query with index 0 would
+     * not block.
+     */
     private static long indexOf(Answer answer) throws IOException {
         if (answer.index().isEmpty()) {
-            throw new IOException("the answer has no X-Consul-Index");
+            throw new IOException("the response has no X-Consul-Index header");
         }
         long index = answer.index().getAsLong();
-        return index == 0 ? 1 : index; // the events' takes all 64 bits
+        return index == 0
+                ? 1
+                : index; // The index of the event list uses all 64 bits, so it may be negative.
     }
 
     static Duration retry(int failures) {

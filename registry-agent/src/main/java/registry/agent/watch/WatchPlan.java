@@ -15,10 +15,11 @@ import registry.common.client.RegistryClient.Answer;
 import registry.common.client.UrlQuery;
 
 /**
- * What a watch asks, and the form in which its handler gets the answer. Source: Consul 1.9.8.
+ * The query for a watch and the conversion of its response for the handler. The behavior follows
+ * Consul 1.9.8.
  *
- * @param target path and query without the index
- * @param shape makes the result of the body
+ * @param target the request path and query string, without the index
+ * @param transform the function that converts the response body to the handler's input
  */
 record WatchPlan(String type, String target, UnaryOperator<JsonNode> shape) {
     static WatchPlan of(WatchDefinition definition) {
@@ -52,7 +53,8 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> shape) {
                         yield "/v1/event/list";
                     }
                     default ->
-                            throw new IllegalArgumentException("watch type " + definition.type());
+                            throw new IllegalArgumentException(
+                                    "unsupported watch type: " + definition.type());
                 };
         UnaryOperator<JsonNode> shape =
                 switch (definition.type()) {
@@ -65,7 +67,10 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> shape) {
         return new WatchPlan(definition.type(), path + query.encoded(), shape);
     }
 
-    /** The request that waits for a change since {@code index}; 0 does not wait. */
+    /**
+     * Returns the request target that blocks until a change after {@code index}. With index 0, the
+     * request does not block.
+     */
     String targetSince(long index) {
         if (index == 0) {
             return target;
@@ -75,13 +80,13 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> shape) {
     }
 
     /**
-     * What a handler gets to see.
+     * Converts a response to the handler's input.
      *
-     * @throws IOException when the answer is an error
+     * @throws IOException if the response is an error or is not valid JSON
      */
     JsonNode result(Answer answer) throws IOException {
         if (answer.status() == 404 && type.startsWith("key")) {
-            // The pair, or all pairs below the prefix, are gone.
+            // The key does not exist, or no key has the prefix.
             return NullNode.getInstance();
         }
         if (answer.status() != 200) {
@@ -91,7 +96,7 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> shape) {
         try {
             return shape.apply(Json.tree(answer.body()));
         } catch (UncheckedIOException e) {
-            throw new IOException("the answer is not JSON", e);
+            throw new IOException("the response is not valid JSON", e);
         }
     }
 

@@ -18,10 +18,12 @@ import registry.common.client.RegistryClient;
 import registry.common.tls.ClientTls;
 
 /**
- * The watches of an agent's configuration, each on a virtual thread that asks the agent's own HTTP
- * API. A handler that fails is logged and called again at the next change. A new watch calls its
- * handler with the present state; after a restart or a reload a handler is called only if something
- * has changed. The lock guards the list of watches.
+ * The runner for the watches in the agent configuration. Each watch runs on a virtual thread and
+ * queries the agent's own HTTP API.
+ *
+ * <p>A new watch calls its handler with the current state, except that an event watch skips past
+ * events. After a restart or reload, a handler is called only if the result has changed. A handler
+ * failure is logged, and the handler is called again on the next change. This class is thread-safe.
  */
 public final class WatchRunner implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(WatchRunner.class);
@@ -43,7 +45,8 @@ public final class WatchRunner implements AutoCloseable {
     }
 
     /**
-     * Ends watches that were removed or changed and starts new ones; unchanged ones keep running.
+     * Stops the watches that were removed or changed and starts the new ones. Unchanged watches
+     * keep running.
      */
     public synchronized void reload(List<WatchDefinition> definitions) {
         var old = new ArrayList<>(running);
@@ -57,7 +60,10 @@ public final class WatchRunner implements AutoCloseable {
                 definitions.stream().map(WatchRunner::key).collect(Collectors.toUnmodifiableSet()));
     }
 
-    /** Names a watch in the store; shows nothing of its token. */
+    /**
+     * Returns the key of a watch in the store. It is a hash, so it does not reveal the watch's
+     * token.
+     */
     private static String key(WatchDefinition definition) {
         return UUID.nameUUIDFromBytes(Json.write(definition)).toString();
     }
@@ -100,9 +106,12 @@ public final class WatchRunner implements AutoCloseable {
                             Thread::sleep)
                     .run();
         } catch (IOException e) {
-            log.error("Watch ended: type={} error=\"{}\"", definition.type(), e.getMessage());
+            log.error(
+                    "watch terminated with an error: type={} error=\"{}\"",
+                    definition.type(),
+                    e.getMessage());
         } catch (InterruptedException e) {
-            log.debug("Watch stopped: type={}", definition.type());
+            log.debug("watch stopped: type={}", definition.type());
         }
     }
 
@@ -133,12 +142,12 @@ public final class WatchRunner implements AutoCloseable {
                 command,
                 output ->
                         log.debug(
-                                "Watch handler output: type={} output=\"{}\"",
+                                "watch handler output: type={} output=\"{}\"",
                                 definition.type(),
                                 output.strip()));
     }
 
-    /** Ends all watches and waits a moment for their handlers to be gone. */
+    /** Stops all watches and waits up to two seconds for each of them to exit. */
     @Override
     public void close() {
         List<Running> ending;

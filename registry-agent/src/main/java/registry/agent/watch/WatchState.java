@@ -12,32 +12,48 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
 
-/** What the handler of a watch has seen, and what of a result is new to it. */
+/**
+ * The record of what a watch's handler has already processed, which determines whether a result is
+ * new.
+ */
 final class WatchState {
-    /** More than an agent remembers of events. */
+    /**
+     * The maximum number of remembered event IDs, which exceeds the size of the agent's event
+     * buffer.
+     */
     private static final int MAX_EVENTS = 512;
 
-    /** Keys do not depend on how far this node is registered. */
+    /**
+     * The watch types whose results do not depend on whether this node has finished registering.
+     */
     private static final Set<String> KEYS = Set.of("key", "keyprefix");
 
-    /** They also move when a node registers again as it was. */
+    /**
+     * The fields that are ignored in comparisons, because they also change when a node registers
+     * again with the same data.
+     */
     private static final Set<String> INDEXES = Set.of("CreateIndex", "ModifyIndex");
 
     private final boolean events;
     private final Consumer<String> save;
 
-    /** Of the events seen, the oldest first. */
+    /** The IDs of the events already seen, oldest first. */
     private final Set<String> ids = new LinkedHashSet<>();
 
-    /** Of the last result seen; empty before the first. */
+    /**
+     * The digest of the last handled result, or the event IDs for an event watch. Empty before the
+     * first result.
+     */
     private String digest;
 
     private boolean first;
     private boolean restored;
 
     /**
-     * @param saved what an earlier process stored; null if the watch is new
-     * @param save stores what must be known after a restart
+     * Creates or restores the state of a watch.
+     *
+     * @param saved the state that was stored by an earlier run, or null if the watch is new
+     * @param save the callback that persists the state across restarts
      */
     WatchState(String type, @Nullable String saved, Consumer<String> save) {
         this.events = type.equals("event");
@@ -51,8 +67,9 @@ final class WatchState {
     }
 
     /**
-     * The result if it is not the one seen last, or the events that were not seen; null if nothing
-     * is new. Everything is new to a new watch but events, which were fired before it began.
+     * Returns the result if it differs from the last handled one, or the unseen events for an event
+     * watch. Returns null if nothing is new. A new event watch skips its first result, because
+     * those events were fired before it started.
      */
     @Nullable JsonNode newIn(JsonNode result) {
         if (!events) {
@@ -72,8 +89,8 @@ final class WatchState {
     }
 
     /**
-     * True once, for the first difference from what an earlier process saw. It may only be that
-     * this node is not registered again yet.
+     * Returns true at most once, if the first result after a restart differs from the stored state.
+     * The difference may only mean that this node has not registered again yet.
      */
     boolean takeRestored() {
         boolean may = restored;
@@ -81,7 +98,7 @@ final class WatchState {
         return may;
     }
 
-    /** The handler has dealt with a result. */
+    /** Records that the handler has processed a result, and persists the state. */
     void saw(JsonNode result) {
         first = false;
         restored = false;

@@ -3,13 +3,16 @@ package registry.agent.watch;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps what the handler of each watch has seen over restarts of the agent. */
+/**
+ * Persistent storage for the state of each watch, so that handlers are not run again after an agent
+ * restart.
+ */
 public interface WatchStore {
-    /** Null for a watch that never ran on this node. */
+    /** Returns the stored state of a watch, or null if there is none. */
     @Nullable String seen(String watch);
 
     void saveSeen(String watch, String seen);
 
-    /** Forgets all other watches. */
+    /** Deletes the state of all watches except the given ones. */
     void keepWatches(Set<String> watches);
 }

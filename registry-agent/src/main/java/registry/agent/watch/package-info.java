@@ -1,4 +1,4 @@
-/** Watches: a child process or an HTTP call for each change. */
+/** Watches, which run a command or send an HTTP request whenever the result of a query changes. */
 @NullMarked
 package registry.agent.watch;
 

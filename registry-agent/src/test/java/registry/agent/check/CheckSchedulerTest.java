@@ -116,7 +116,7 @@ class CheckSchedulerTest {
         assertThat(results.poll(20, SECONDS)).isEqualTo(CheckResult.critical("3\n"));
     }
 
-    /** Its output is the number of its runs. */
+    /** Returns a script check whose output is the number of times that it has run. */
     private CheckDefinition counting(Path exit, int successes, int warnings, int failures) {
         String script = "echo run >>%1$s; wc -l <%1$s; exit $(cat %2$s)";
         return Checks.script(
@@ -154,7 +154,7 @@ class CheckSchedulerTest {
         assertThat(results).isEmpty();
     }
 
-    /** A kind of check that only this test has. */
+    /** A check type that exists only in this test. */
     record EchoCheck(String echo, boolean echoTwice) implements Check {
         @Override
         public CheckResult run(Context with) {

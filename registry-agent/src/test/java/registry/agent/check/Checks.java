@@ -7,11 +7,11 @@ import java.util.function.Consumer;
 import registry.agent.local.FakeServers;
 import registry.api.json.Json;
 
-/** Check definitions for tests; each check has its id as its name. */
+/** A factory of check definitions for tests. The name of each check is the same as its ID. */
 public final class Checks {
     private Checks() {}
 
-    /** A check with these members of its JSON. */
+    /** Returns a check whose JSON fields are set by {@code fields}. */
     public static CheckDefinition check(String id, Consumer<ObjectNode> members) {
         return Json.of(
                 CheckDefinition.class,
@@ -64,7 +64,7 @@ public final class Checks {
         return new Check.Context(check("c", c -> {}), tls, timeout, maxBytes, new FakeServers());
     }
 
-    /** The same check on a service that exists already. */
+    /** Returns a copy of a check that is attached to an existing service. */
     public static CheckDefinition onService(CheckDefinition check, String serviceId) {
         return check.as(check.id(), check.name(), serviceId);
     }

@@ -18,7 +18,7 @@ import registry.agent.local.FakeServers;
 import registry.api.json.Json;
 import registry.common.tls.ClientTls;
 
-/** With the calls of Docker's API that a program in a container takes. */
+/** Tests against a stub of the Docker exec API. */
 class DockerCheckTest {
     private HttpServer engine;
     private int exit;

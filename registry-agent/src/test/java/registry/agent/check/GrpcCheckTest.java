@@ -24,9 +24,9 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Against a server of frames as RFC 9113 has them, written out. */
+/** Tests against a server that responds with handwritten HTTP/2 frames (RFC 9113). */
 class GrpcCheckTest {
-    /** What a check sends along with its ping. */
+    /** The payload of the check's PING frame. */
     private static final String PING =
             HexFormat.of().formatHex("registry".getBytes(StandardCharsets.US_ASCII));
 
@@ -215,7 +215,10 @@ class GrpcCheckTest {
         return HexFormat.of().formatHex(head.array()) + payloadHex;
     }
 
-    /** Reads up to the data of one call, or to a ping, then answers with those bytes. */
+    /**
+     * Accepts a connection, reads up to the first DATA or PING frame, and responds with the given
+     * bytes.
+     */
     private void serve(String answerHex) {
         Thread.ofVirtual()
                 .start(() -> {

@@ -285,7 +285,10 @@ class HttpCheckTest {
                                 "HTTP GET " + url + ": 302 Temporary Redirect Output: "));
     }
 
-    /** Seen: fabio registers itself with brackets around an IPv4 address, and was never healthy. */
+    /**
+     * Regression test: Fabio registers a check URL with brackets around an IPv4 address, and that
+     * check never passed.
+     */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
@@ -403,7 +406,7 @@ class HttpCheckTest {
         }
     }
 
-    /** As a camera's picture or a page of events. */
+    /** A camera stream or an event stream has an endless body. */
     @Test
     void theStatusCountsThoughTheBodyNeverEnds() throws Exception {
         try (var drip = new ServerSocket(0, 10, LOOPBACK)) {
@@ -501,7 +504,7 @@ class HttpCheckTest {
         assertThat(check(url, "SET a b\r\nFLUSHALL\r\nGET", Map.of(), "").run(CONTEXT).output())
                 .endsWith("net/http: invalid method \"SET a b??FLUSHALL??GET\"");
         assertThat(check(url, "GET", Map.of("X", List.of(" a\n")), "").run(CONTEXT).output())
-                .as("as a file ends")
+                .as("surrounding whitespace, such as a file's final newline, is trimmed")
                 .contains("[a]");
     }
 
@@ -568,7 +571,9 @@ class HttpCheckTest {
                 .isEqualTo("http://far.example:81/proxied?a far.example:81 Basic dTpw");
     }
 
-    /** The proxy sees the name of the server, and what is said to it only encrypted. */
+    /**
+     * The proxy sees the server's name in the CONNECT request, and only encrypted data after that.
+     */
     @Test
     void aProxyPassesTlsOn(@TempDir Path dir) throws Exception {
         HttpsServer tls = HttpsServer.create(new InetSocketAddress(LOOPBACK, 0), 0);
@@ -603,7 +608,7 @@ class HttpCheckTest {
         try {
             from.getInputStream().transferTo(to.getOutputStream());
         } catch (IOException closed) {
-            // One side has ended.
+            // One side has closed the connection.
         }
     }
 

@@ -4,7 +4,10 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.PriorityQueue;
 
-/** Clocks that stand still until a test moves them; what is due runs on the test's thread. */
+/**
+ * A {@link Timers} implementation whose clocks advance only when a test calls {@link #advance}. Due
+ * tasks run on the calling thread.
+ */
 public final class ManualTimers implements Timers {
     private record Pending(long at, long number, Runnable task) {}
 
@@ -36,7 +39,7 @@ public final class ManualTimers implements Timers {
         };
     }
 
-    /** Lets so much time pass, and everything happen that is due in it. */
+    /** Advances the clocks and runs the tasks that become due, in order. */
     public void advance(Duration time) {
         long until = nanos() + time.toNanos();
         for (Pending due = next(until); due != null; due = next(until)) {

@@ -8,7 +8,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.common.net.GoUrl;
 
-/** The same environment means the same as to Go's programs. */
+/** Tests that the proxy variables are interpreted as Go interprets them. */
 class ProxyEnvironmentTest {
     private static boolean isDirect(String exceptions, String url) {
         return ProxyEnvironment.of(

@@ -67,7 +67,7 @@ class ScriptCheckTest {
     @Test
     void hungScriptIsKilledWithItsChildren() throws Exception {
         Path pids = dir.resolve("pids");
-        // One child in the script's group, one whose parent has gone, and the script itself.
+        // The script records three PIDs: an orphaned process, a direct child, and itself.
         String script =
                 "(sleep 600 & echo $! >>"
                         + pids
@@ -112,7 +112,7 @@ class ScriptCheckTest {
     }
 
     private static boolean isAlive(String pid) {
-        // A zombie whose parent has not yet looked is dead for our purposes.
+        // A zombie that has not been reaped yet counts as dead.
         return ProcessHandle.of(Long.parseLong(pid))
                 .map(process -> process.isAlive() && !isZombie(pid))
                 .orElse(false);

@@ -79,7 +79,7 @@ class TcpCheckTest {
                 .startsWith("dial tcp [::1]:" + port);
     }
 
-    /** The name is asked for in the handshake, which a server with many certificates needs. */
+    /** The name is sent with SNI, which a server with several certificates needs. */
     @Test
     void tlsShakesHandsUnderTheNameThatIsGiven(@TempDir Path dir) throws Exception {
         var factory = HttpCheckTest.selfSigned(dir).getServerSocketFactory();

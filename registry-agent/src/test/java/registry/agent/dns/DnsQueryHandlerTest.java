@@ -40,7 +40,10 @@ import registry.agent.config.ConfigSources;
 import registry.agent.metrics.Metrics;
 import registry.api.json.Json;
 
-/** Answers as bytes, of a catalogue that stands still. Source: Consul 1.9.8. */
+/**
+ * Tests of wire-format responses against a static catalog. The expected behavior is that of Consul
+ * 1.9.8.
+ */
 class DnsQueryHandlerTest {
     private final StubCatalog catalog = new StubCatalog();
     private final Metrics metrics = metrics();
@@ -71,19 +74,19 @@ class DnsQueryHandlerTest {
         }
     }
 
-    /** A stranger, to whom answers are short. */
+    /** A client on a public network, whose UDP responses are limited in size. */
     private static final DnsPeer STRANGER = client("8.8.8.8");
 
     private static DnsPeer client(String address) {
         return new DnsPeer(InetAddress.ofLiteral(address), InetAddress.ofLiteral("9.9.9.9"));
     }
 
-    /** Reading it would take a second, on the only thread that reads datagrams. */
+    /** Parsing this packet would block the only UDP receiver thread for a second. */
     @Test
     void thousandsOfNamesInChainsOfPointersAreNotRead() throws IOException {
         byte[] question = query("web.service.consul.", Type.A).toWire();
         var packet = ByteBuffer.allocate(65_535).put(question);
-        // A record without a type holds the chain: each pointer points at the one before.
+        // A NULL record holds the chain, in which each pointer refers to the previous one.
         int length = 16_000;
         packet.put((byte) 0).putShort((short) Type.NULL).putShort((short) DClass.IN);
         packet.putInt(0).putShort((short) length);
@@ -105,7 +108,7 @@ class DnsQueryHandlerTest {
         assertThat(responder("").answer(question, true, STRANGER)).isNotNull();
     }
 
-    /** Each name is a pointer to the one before it. */
+    /** Builds a query in which each name is a compression pointer to the previous one. */
     private static byte[] chain(int bytes) {
         int questions = (bytes - 19) / 6;
         var packet = ByteBuffer.allocate(19 + 6 * questions);
@@ -172,7 +175,7 @@ class DnsQueryHandlerTest {
                 .toList();
     }
 
-    /** Seen: hosts that speak both were not found by those who only speak IPv6. */
+    /** Regression test: IPv6-only clients could not resolve dual-stack hosts. */
     @Test
     void nodesAndServicesHaveAddressesOfBothFamilies() throws IOException {
         catalog.node("lan", "10.0.0.1", Map.of())
@@ -187,11 +190,11 @@ class DnsQueryHandlerTest {
         assertThat(records(udp("web.service.consul.", Type.AAAA)))
                 .containsExactly("AAAA fd00:0:0:0:0:0:0:1");
         assertThat(records(udp("own.service.consul.", Type.AAAA)))
-                .as("an address of its own is not that of the node")
+                .as("a service with its own address does not inherit the node's addresses")
                 .isEmpty();
     }
 
-    /** As dnsmasq wants it, which otherwise asks again each time. */
+    /** Without the RA flag, dnsmasq does not cache the response. */
     @Test
     void completeAnswersWithALifetimeMayBeCached() throws IOException {
         catalog.node("n1", "10.0.0.1", Map.of())
@@ -249,7 +252,7 @@ class DnsQueryHandlerTest {
             Message answer = tcp("Q.dots.query.dc1.consul.", Type.SRV);
             assertThat(answer.getSection(Section.ANSWER))
                     .extracting(each -> ((SRVRecord) each).getPort())
-                    // Which instances are healthy is the query's business.
+                    // The prepared query itself decides which instances are healthy.
                     .containsExactly(9000, 9001, 9002, 9100);
             assertThat(answer.getSection(Section.ANSWER)).allMatch(each -> each.getTTL() == 7);
             assertThat(answer.getSection(Section.ADDITIONAL)).allMatch(each -> each.getTTL() == 7);
@@ -296,7 +299,7 @@ class DnsQueryHandlerTest {
         "169.254.1.1, true",
         "fe80::1, true",
         "fd00::1, true",
-        // The machine asks itself by its public address.
+        // The host queries itself through its public address.
         "9.9.9.9, true",
         "8.8.8.8, false",
         "100.128.0.1, false",
@@ -332,7 +335,7 @@ class DnsQueryHandlerTest {
     @Test
     void ednsIsCappedAtOnePacket() throws IOException {
         many(200);
-        // A long name would have room for more.
+        // With a long query name, the amplification limit alone would allow a larger response.
         String label = "x".repeat(60);
         catalog.service("m1", "long", "", 1, "passing", label + "." + label + "." + label);
         for (int i = 0; i < 200; i++) {
@@ -479,7 +482,7 @@ class DnsQueryHandlerTest {
         assertThat(bytes.toString(StandardCharsets.UTF_8)).isEqualTo("a=" + value);
     }
 
-    /** Resolvers ask for one label more at a time, and take NXDOMAIN for the end of all below. */
+    /** Resolvers that use QNAME minimization treat NXDOMAIN as proof that no name below exists. */
     @ParameterizedTest
     @ValueSource(
             strings = {

@@ -38,7 +38,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
-/** The interface on real sockets. */
+/** Tests of the DNS server over real sockets. */
 class DnsServerTest {
     private final List<DnsServer> opened = new ArrayList<>();
 
@@ -49,7 +49,7 @@ class DnsServerTest {
         }
     }
 
-    /** Free for both UDP and TCP, a moment ago. */
+    /** Returns a port that was free for both UDP and TCP at the time of the call. */
     private static int freePort() throws IOException {
         try (var stream = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
                 var datagrams =
@@ -111,7 +111,8 @@ class DnsServerTest {
         assertThat(addresses).contains(InetAddress.ofLiteral("127.0.0.1"));
         for (InetAddress address : addresses) {
             try (var client = new DatagramSocket()) {
-                // The kernel gives a connected socket only what comes from there.
+                // A connected socket receives datagrams only from the address that it is connected
+                // to.
                 client.connect(new InetSocketAddress(address, port));
                 client.setSoTimeout(30_000);
                 client.send(new DatagramPacket(question, question.length));
@@ -174,13 +175,15 @@ class DnsServerTest {
             socket.setSoTimeout(8000);
             socket.receive(answer);
             assertThat(answer.getData()[0])
-                    .as("the first answer is the good one's")
+                    .as("the first response belongs to the valid query")
                     .isEqualTo(good[0]);
             assertThat(answer.getData()[1]).isEqualTo(good[1]);
         }
     }
 
-    /** A catalogue in memory, whose readers need a CPU for a while. */
+    /**
+     * An in-memory catalog with slow reads, which records the peak number of concurrent readers.
+     */
     private static final class Busy implements ServerClient {
         private final StubCatalog catalog = catalog();
         private final AtomicInteger readers = new AtomicInteger();
@@ -244,7 +247,7 @@ class DnsServerTest {
     void recursorsAnswerForOtherNamesInTurn() throws Exception {
         int other =
                 start(", \"domain\": \"other\"", new StubCatalog().node("b", "10.0.0.2", Map.of()));
-        // The first one refuses the name, for it knows no recursor itself.
+        // The first recursor responds with REFUSED, because it has no recursors itself.
         int refusing = start("", catalog());
         int port =
                 start(
@@ -260,7 +263,7 @@ class DnsServerTest {
         }
     }
 
-    /** Servers that do not answer hold up no names of others, and recursors none of the servers. */
+    /** Catalog queries that wait for unresponsive servers must not block recursive queries. */
     @Test
     void questionsThatWaitTakeNoPlacesOfOthers() throws Exception {
         int other =
@@ -289,7 +292,7 @@ class DnsServerTest {
         assertThat(answers(ask(port, false, "b.node.other.", Type.A))).containsExactly("10.0.0.2");
     }
 
-    /** As when dnsmasq and the agent name each other: one question must not become a flood. */
+    /** If dnsmasq and the agent forward to each other, one query must not turn into a flood. */
     @Test
     void aRecursorThatAsksBackCostsOneQuestion() throws Exception {
         int good =
@@ -315,7 +318,7 @@ class DnsServerTest {
             assertThat(answers(new Message(packet.getData()))).containsExactly("10.0.0.2");
             proxy.receive(packet);
             assertThat(new Message(packet.getData()).getHeader().getFlag(Flags.QR))
-                    .as("what comes back is the answer, not the question")
+                    .as("the next packet is the response, not another query")
                     .isTrue();
         }
     }

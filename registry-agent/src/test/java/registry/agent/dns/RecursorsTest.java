@@ -22,7 +22,7 @@ class RecursorsTest {
     private static final InetAddress MODEST = InetAddress.ofLiteral("10.0.0.2");
     private static final int QUESTIONS = 1000;
 
-    /** Answers questions for one name only. */
+    /** Responds only to queries for {@code good.example}. */
     private static void serve(DatagramSocket socket) {
         var packet = new DatagramPacket(new byte[512], 512);
         try {
@@ -38,11 +38,14 @@ class RecursorsTest {
                 }
             }
         } catch (IOException e) {
-            // The end of the test.
+            // The socket was closed at the end of the test.
         }
     }
 
-    /** Seen: 1,500 equal questions that nobody answered, and no local name was answered either. */
+    /**
+     * Regression test: 1,500 identical unanswered queries prevented local names from being
+     * resolved.
+     */
     @Test
     void whoAsksMuchLosesPlacesToOthers() throws Exception {
         try (var socket = new DatagramSocket(0, InetAddress.getLoopbackAddress());

@@ -19,7 +19,7 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.preparedquery.QueryEndpoint;
 
-/** A catalogue in memory, read as servers are. */
+/** An in-memory catalog behind the {@link ServerClient} interface. */
 final class StubCatalog implements ServerClient {
     private final Map<String, List<ServiceEntry>> services = new LinkedHashMap<>();
     private final Map<String, Node> nodes = new LinkedHashMap<>();
@@ -34,7 +34,7 @@ final class StubCatalog implements ServerClient {
         up = false;
     }
 
-    /** From now on there may be datacenters that were not found yet. */
+    /** Simulates servers that have not yet discovered all datacenters. */
     void lacksDatacenters() {
         allFound = false;
     }
@@ -47,7 +47,7 @@ final class StubCatalog implements ServerClient {
         return this;
     }
 
-    /** A node that is there already gets one more address. */
+    /** Sets a tagged address on an existing node. */
     StubCatalog tagged(String node, String tag, String address) {
         nodes.computeIfPresent(
                 node,
@@ -65,7 +65,7 @@ final class StubCatalog implements ServerClient {
         return this;
     }
 
-    /** An instance on a node that is there already. */
+    /** Registers a service instance on an existing node. */
     StubCatalog service(
             String node, String name, String address, int port, String status, String... tags) {
         index++;
@@ -91,7 +91,10 @@ final class StubCatalog implements ServerClient {
         return this;
     }
 
-    /** A query that finds all instances of a service, in order, healthy or not. */
+    /**
+     * Adds a prepared query that returns all instances of a service in order, regardless of their
+     * health.
+     */
     StubCatalog query(String name, String service, String ttl) {
         queries.put(
                 name,
@@ -105,12 +108,12 @@ final class StubCatalog implements ServerClient {
         return this;
     }
 
-    /** How often all instances were read. */
+    /** Returns the number of times that all instances were read. */
     int reads() {
         return reads;
     }
 
-    /** The parameters of the last question. */
+    /** Returns the parameters of the last request. */
     Map<String, List<String>> lastParams() {
         return lastParams;
     }
@@ -155,7 +158,7 @@ final class StubCatalog implements ServerClient {
         return List.of("far");
     }
 
-    /** The known one has the same catalogue. */
+    /** Returns this same catalog for the known remote datacenter, and throws for any other. */
     @Override
     public ServerClient in(String datacenter) {
         if (datacenters().contains(datacenter)) {

@@ -19,7 +19,10 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.api.Member;
 
-/** Members that are no more, and whom a node knew before. */
+/**
+ * Tests the handling of failed and left members, and of members that are remembered across
+ * restarts.
+ */
 @Execution(ExecutionMode.CONCURRENT)
 class DepartedMembersTest {
     private static final Duration A_SECOND = Duration.ofSeconds(1);
@@ -55,7 +58,9 @@ class DepartedMembersTest {
             n2.forceLeave("n1", true);
             try (var late = start(node("n4", freePort(), first))) {
                 awaitAll(List.of(n1, n2, late), 3);
-                assertThat(statusOf(n1, "n1")).as("is alive").isEqualTo(Member.ALIVE);
+                assertThat(statusOf(n1, "n1"))
+                        .as("force-leave has no effect on a live member")
+                        .isEqualTo(Member.ALIVE);
             }
         }
     }
@@ -78,7 +83,10 @@ class DepartedMembersTest {
         }
     }
 
-    /** All restart at once, and the configuration names nobody: the last view is enough. */
+    /**
+     * Restarts all agents together without join addresses, so that only the member files can
+     * reconnect them.
+     */
     @Test
     void theMembersOfTheLastViewAreRemembered() throws Exception {
         int first = freePort();
@@ -98,6 +106,9 @@ class DepartedMembersTest {
             awaitAll(List.of(n1, n2), 2);
             n2.leave();
         }
-        assertThat(two).content().as("left on purpose").doesNotContain("127.0.0.1");
+        assertThat(two)
+                .content()
+                .as("a graceful leave clears the member file")
+                .doesNotContain("127.0.0.1");
     }
 }

@@ -48,7 +48,7 @@ class EncryptedMembershipTest {
                             "Failed to join 127.0.0.1: No installed keys could decrypt the message");
             assertThatThrownBy(() -> plain.join(List.of(address)))
                     .hasMessageContaining("this node has no key (encrypt)");
-            // Several rounds of merging later.
+            // Generate more gossip, which must not reach the nodes without the key.
             n1.fire(new UserEvent("e1", "deploy", null, "", "", "", 1, 0));
             n2.leave();
             n2.close();
@@ -67,7 +67,9 @@ class EncryptedMembershipTest {
                 Keyring.of(new Keyring.Config(ONE, false, false, false, true, List.of()), null);
         try (var n1 = start(node("n1", first).with(lenient));
                 var n2 = start(node("n2", freePort(), first))) {
-            awaitAll(List.of(n1, n2), 2); // as while the key is introduced
+            awaitAll(
+                    List.of(n1, n2),
+                    2); // This is the state of a cluster while encryption is being enabled.
             assertThat(n1.keyring(KeyringOp.INSTALL, TWO, false).errors().get("n1"))
                     .startsWith("Keys are not sent while");
             assertThat(n2.keyring(KeyringOp.LIST, "", false).errors())

@@ -15,8 +15,8 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Sends forged records about a live member into a simulated cluster. The member must refute each of
- * them, and no node may ever consider the member failed or use the forged identity.
+ * Tests that send forged records about a live member into a simulated cluster. The member must
+ * refute each of them, and no node may ever consider the member failed or use the forged identity.
  */
 class ForgedRecordsTest {
     private static final long FORGED_AT_MILLIS = 20_000;

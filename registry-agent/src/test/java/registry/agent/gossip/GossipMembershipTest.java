@@ -102,7 +102,7 @@ class GossipMembershipTest {
                     .sendMessage(
                             List.of(new InetSocketAddress(LOOPBACK, first)),
                             GossipMessage.of(null, 0, List.of(rumour)));
-            // It hears of it and says that it is alive, with a new version of its record.
+            // n3 receives the report and refutes it with a new version of its record.
             await().atMost(20, TimeUnit.SECONDS)
                     .until(() ->
                             n1.table().find("n3").map(MemberRecord::version).orElse(0L) > version);
@@ -144,7 +144,7 @@ class GossipMembershipTest {
             assertThatThrownBy(() -> start(node(name, freePort(), first).withId(id)))
                     .isInstanceOf(IOException.class)
                     .hasMessageContaining(
-                            "node name \"n2\" with node id id-n2 belongs to a member that is alive at 127.0.0.1:"
+                            "node name \"n2\" with node ID id-n2 is in use by a live member at 127.0.0.1:"
                                     + second);
             assertThat(statusOf(n1, "n2")).isEqualTo(Member.ALIVE);
             assertThat(n1.members()).hasSize(2);
@@ -181,7 +181,7 @@ class GossipMembershipTest {
         }
     }
 
-    /** As an agent does at its start. */
+    /** Follows the order of calls during agent startup. */
     @Test
     void whatIsSaidBeforeItOpensHoldsAfterIt() throws Exception {
         var changes = new AtomicInteger();
@@ -226,7 +226,7 @@ class GossipMembershipTest {
                             .encode();
             var answer = new DatagramPacket(new byte[100], 100);
             socket.setSoTimeout(100);
-            await("it still answers, seed " + seed)
+            await("the node still responds to pings, seed " + seed)
                     .ignoreException(SocketTimeoutException.class)
                     .until(() -> {
                         socket.send(new DatagramPacket(ping, ping.length, LOOPBACK, first));

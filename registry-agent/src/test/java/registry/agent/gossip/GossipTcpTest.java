@@ -30,12 +30,13 @@ import org.junit.jupiter.api.Test;
 import registry.agent.gossip.encryption.GossipSockets;
 
 class GossipTcpTest {
-    /** Connections of a machine that has lost its power stay open at the other end. */
+    /** When a host loses power, its connections stay open at the other end. */
     @Test
     void aNewProcessAtTheAddressOfADeadOneIsHeard() throws Exception {
         int one = freePort();
         int two = freePort();
-        // Of two connections between the same members the one from the greater address stays.
+        // Of two connections between the same members, JGroups keeps the one from the higher
+        // address.
         var watcherAt = new InetSocketAddress(LOOPBACK, Math.max(one, two));
         var deadAt = new InetSocketAddress(LOOPBACK, Math.min(one, two));
         var heard = new CompletableFuture<Address>();
@@ -51,7 +52,7 @@ class GossipTcpTest {
         }
     }
 
-    /** Seen: 600 connections that announced a megabyte each ended an agent. */
+    /** Regression test: 600 connections that each announced a 1 MB message crashed an agent. */
     @Test
     void whatIsAnnouncedTakesNoMemoryBeforeItComes() throws Exception {
         var at = new InetSocketAddress(LOOPBACK, freePort());
@@ -95,7 +96,7 @@ class GossipTcpTest {
         }
     }
 
-    /** Seen: 14 bytes that announced an array of two gigabytes ended an agent. */
+    /** Regression test: a 14-byte message that announced a 2 GB array crashed an agent. */
     @Test
     void aMessageNamesNoClassAndNoLength() throws Exception {
         var at = new InetSocketAddress(LOOPBACK, freePort());
@@ -114,7 +115,7 @@ class GossipTcpTest {
         }
     }
 
-    /** A class that JGroups can make from its name. */
+    /** A class that JGroups could instantiate by name. */
     public static final class Named implements SizeStreamable {
         private static volatile int made;
 
@@ -157,7 +158,7 @@ class GossipTcpTest {
         return (GossipTcp) channel.getProtocolStack().getTransport();
     }
 
-    /** As JGroups begins a connection. */
+    /** Writes the header with which JGroups starts a connection. */
     private static void greet(Socket socket, IpAddress from) throws IOException {
         var out = new DataOutputStream(socket.getOutputStream());
         out.writeBytes("bela");

@@ -13,7 +13,7 @@ import registry.rpc.encryption.Keyring;
 class KeyringManagerTest {
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 
-    /** It was sent on a connection that ended with its key. */
+    /** A request is lost if its connection is closed because the connection's key was removed. */
     @Test
     void whoMissedARequestIsAskedAgain() throws Exception {
         try (var rounds =

@@ -21,7 +21,7 @@ import registry.agent.gossip.Datagram.Kind;
 import registry.api.json.Json;
 import registry.rpc.membership.MembershipView.State;
 
-/** Single steps; whole clusters are in {@link SimulationTest}. */
+/** Tests of individual protocol steps. {@link SimulationTest} covers whole clusters. */
 class MembershipProtocolTest {
     private static MemberRecord member(String name, int port) {
         return TestRecords.member(name, "127.0.0.1", port);
@@ -97,7 +97,10 @@ class MembershipProtocolTest {
         assertThat(versions).hasSizeGreaterThanOrEqualTo(100).containsOnly(2L);
     }
 
-    /** The member itself may not be reached from here, as when packets are lost. */
+    /**
+     * The refutation arrives through a third member, because the suspect itself may be unreachable
+     * from this node.
+     */
     @ParameterizedTest
     @EnumSource(names = {"FAILED", "LEFT"})
     void aRefutationEndsTheProbesOfASuspect(State said) {
@@ -136,7 +139,8 @@ class MembershipProtocolTest {
                 2,
                 new ProtocolEvent.Message(other.process(), GossipMessage.of(other, 2, List.of())));
         protocol.step(10, new ProtocolEvent.ConnectionLost(other.socketAddress()));
-        // What came before the end of the connection proves nothing.
+        // A message that may have been sent before the connection was lost does not prove that the
+        // member is alive.
         assertThat(protocol.step(11, new ProtocolEvent.Ping(other.process(), false))).isEmpty();
         assertThat(protocol.step(200, new ProtocolEvent.Ping(other.process(), false)))
                 .anyMatch(output ->
@@ -146,7 +150,10 @@ class MembershipProtocolTest {
         assertThat(protocol.step(201, new ProtocolEvent.Ping(other.process(), false))).isEmpty();
     }
 
-    /** Somebody has opened the port for TCP alone. Answers to datagrams may pass all the same. */
+    /**
+     * Simulates a firewall that opens the gossip port only for TCP. Responses to outgoing datagrams
+     * may still get through.
+     */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void blockedUdpIsNoticedUntilItComes(boolean answersPass) {

@@ -17,7 +17,9 @@ class NameConflictResolverTest {
         }
     }
 
-    /** Whether this node has to give up after each claim. */
+    /**
+     * Records a claim every half second and returns, for each one, whether the node must give up.
+     */
     private List<Boolean> claims(int seconds) {
         var verdicts = new ArrayList<Boolean>();
         everyHalfSecond(seconds, () -> verdicts.add(check.onClaim(now)));
@@ -31,9 +33,9 @@ class NameConflictResolverTest {
     @Test
     void whatOthersSayNeverStopsANode() {
         everyHalfSecond(2, () -> check.onConflictReported(now));
-        assertThat(passes()).as("the other may answer yet").isFalse();
+        assertThat(passes()).as("the reported holder may still respond").isFalse();
         everyHalfSecond(3_600, () -> check.onConflictReported(now));
-        assertThat(passes()).as("it never did").isTrue();
+        assertThat(passes()).as("the reported holder never responded").isTrue();
     }
 
     @Test
@@ -68,7 +70,7 @@ class NameConflictResolverTest {
         assertThat(claims(100)).contains(true);
     }
 
-    /** It began alone, as it may when the others answer too late. */
+    /** A node starts alone if the other members respond too late. */
     @Test
     void aNodeThatMeetsOthersLaterIsAcceptedAfterAWhile() {
         assertThat(check.canProceed(now, false, now)).isTrue();

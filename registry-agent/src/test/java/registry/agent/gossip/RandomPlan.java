@@ -10,14 +10,15 @@ import java.util.TreeSet;
 import java.util.stream.IntStream;
 
 /**
- * Makes up a {@link Scenario}: faults of every kind for 35 s, then time to heal, then a death of
- * each kind, which all have to know in time.
+ * A generator of random {@link Scenario}s. A scenario injects faults of all kinds until second 38
+ * and gives the cluster time to recover. It then kills one agent and powers off one host, and all
+ * members must detect both failures in time.
  */
 final class RandomPlan {
     private static final double LAST_FAULT = 38;
     private static final double HEALED = 66;
 
-    /** Ways to be away, and to come back. */
+    /** Pairs of commands that start and end an outage. */
     private static final String[] ABSENCES = {
         "kill/start", "poweroff/start", "freeze/thaw", "isolate/heal", "deafen/heal", "mute/heal"
     };
@@ -35,7 +36,9 @@ final class RandomPlan {
     }
 
     /**
-     * @param large whether there are 20 nodes or more
+     * Generates a scenario with random faults.
+     *
+     * @param large whether to use at least 20 nodes
      */
     static Scenario of(long seed, boolean large) {
         var random = new Random(seed);
@@ -43,7 +46,7 @@ final class RandomPlan {
         return new RandomPlan(random, nodes).make();
     }
 
-    /** Each node is away once, for less than five seconds, one after the other. */
+    /** Generates a scenario in which each node in turn has one outage of less than five seconds. */
     static Scenario ofAbsences(long seed, boolean large) {
         var random = new Random(seed);
         int nodes = large ? 9 + random.nextInt(20) : 2 + random.nextInt(7);
@@ -122,7 +125,7 @@ final class RandomPlan {
         return number;
     }
 
-    /** Some nodes, at most half of them; the first is often among them, since it coordinates. */
+    /** Selects up to half of the nodes at random, with a bias toward the first node. */
     private String some() {
         var chosen = new TreeSet<Integer>();
         int count = 1 + random.nextInt(Math.max(1, nodes / 2));
@@ -189,7 +192,7 @@ final class RandomPlan {
                 if (random.nextBoolean() || dead.size() + 3 > nodes) {
                     add(to, "start " + name(leaver));
                 } else {
-                    dead.add(leaver); // for good
+                    dead.add(leaver); // The node never returns.
                 }
             }
         }

@@ -51,7 +51,7 @@ class RetryJoinTest {
         assertThat(retryJoin.addresses()).isEmpty();
         names.put("servers.example", List.of("10.0.0.1", "10.0.0.2", "10.0.0.3"));
         assertThat(retryJoin.addresses())
-                .as("not ourselves")
+                .as("the local address is excluded")
                 .containsExactly(at("10.0.0.2", 8301), at("10.0.0.3", 8301));
         names.put("servers.example", List.of("10.0.0.7"));
         names.put("gone.example", List.of("10.0.0.8"));
@@ -65,7 +65,9 @@ class RetryJoinTest {
         assertThat(seeds("10.0.0.1", "10.0.0.2").hasOthers()).isTrue();
         assertThat(seeds("10.0.0.1:9301").hasOthers()).as("another port").isTrue();
         names.put("me.example", List.of("10.0.0.1"));
-        assertThat(seeds("me.example").hasOthers()).as("more may be added").isTrue();
+        assertThat(seeds("me.example").hasOthers())
+                .as("a host name may resolve to more addresses later")
+                .isTrue();
     }
 
     @Test
@@ -85,7 +87,7 @@ class RetryJoinTest {
                 .as("a join address accepts any node")
                 .containsExactly(Seed.joinAddress(at("10.0.0.2", 8301)));
         assertThat(second.incarnation()).isGreaterThan(first.incarnation());
-        // The clock went back: the file knows better.
+        // If the clock has moved backward, the stored incarnation takes precedence.
         Files.writeString(
                 folder.resolve("m.json"), "{\"Incarnation\": 99999999999999, \"Members\": {}}");
         RetryJoin third = seeds();

@@ -9,27 +9,37 @@ import registry.agent.gossip.Simulation.Machine;
 import registry.rpc.membership.MembershipView.State;
 
 /**
- * What happens to a cluster, and who must be called what by whom and when, as text:
+ * A script of cluster faults and of the member states that the nodes must observe. For example:
  *
  * <pre>
- * nodes 5                          n1 to n5 start together
- * at 10 kill n3                    seconds
- * at 10.4 all see n3 failed        also: alive, left, unknown; all: whoever runs
- * at 30 all agree                  everybody knows of everybody what is true
+ * nodes 5                      n1 to n5 start together
+ * at 10 kill n3                times are in seconds
+ * at 10.4 all see n3 failed    or alive, left, unknown; "all" means all running nodes
+ * at 30 all agree              every node knows the true state of every node
  * never n1 n2 see n4 failed
  * </pre>
  *
- * <p>What may happen: {@code kill}, {@code poweroff}, {@code start}, {@code freeze}, {@code thaw},
- * {@code starve} (gets a tenth of the time), {@code feed}, {@code leave} NODES; {@code replay}
- * NODES (what they have sent last arrives again, at all others); {@code deafen} NODES (nothing
- * arrives there), {@code mute} NODES (nothing arrives from there), {@code isolate} NODES (from all
- * others), {@code cut} A B, {@code cut} A to B (one way), {@code lose} PERCENT, {@code blockudp},
- * {@code heal} (the network); {@code clone} NEW OLD (another machine with the name and id of OLD);
- * {@code NODE is refused}. Whatever the text says, nobody may be called dead whom most of the
- * others hear.
+ * <p>The commands are:
+ *
+ * <ul>
+ *   <li>{@code kill}, {@code poweroff}, {@code start}, {@code freeze}, {@code thaw} and {@code
+ *       leave} NODES
+ *   <li>{@code starve} NODES lets the nodes run only a tenth of the time, until {@code feed} NODES
+ *   <li>{@code replay} NODES delivers their most recent datagrams to other nodes again
+ *   <li>{@code deafen}, {@code mute} and {@code isolate} NODES drop their incoming, outgoing, or
+ *       all traffic
+ *   <li>{@code cut} A B breaks a link, and {@code cut} A to B breaks one direction of it
+ *   <li>{@code lose} PERCENT drops packets, {@code blockudp} drops all datagrams, and {@code heal}
+ *       removes all network faults
+ *   <li>{@code clone} NEW OLD starts another host with the node name and ID of OLD
+ *   <li>NODE {@code is refused} asserts that the node stopped because of a name conflict
+ * </ul>
+ *
+ * <p>Every scenario also checks that no node is marked as failed while most other nodes can reach
+ * it.
  */
 record Scenario(String text) {
-    /** What was found wrong, and all that happened if that was wanted. */
+    /** The violations that were found, and the trace of all events if tracing was enabled. */
     record Result(List<String> violations, List<String> trace) {}
 
     Result run(long seed, boolean traces) {
@@ -56,7 +66,7 @@ record Scenario(String text) {
                     simulation.atTime(time, () -> act(simulation, rest, raw.strip()));
                 }
                 case "never" -> never.add(words);
-                default -> throw new IllegalArgumentException("not understood: " + raw);
+                default -> throw new IllegalArgumentException("invalid scenario line: " + raw);
             }
         }
         simulation.runUntil(end + 1);
@@ -155,7 +165,7 @@ record Scenario(String text) {
                     }
                 }
             }
-            default -> throw new IllegalArgumentException("not understood: " + line);
+            default -> throw new IllegalArgumentException("invalid scenario line: " + line);
         }
     }
 
@@ -176,7 +186,7 @@ record Scenario(String text) {
             if (observers.contains(verdict.observer())
                     && subjects.stream().anyMatch(one -> one.nodeName.equals(verdict.node()))) {
                 simulation.violations.add(
-                        "%.3f %s called %s dead: %s"
+                        "%.3f %s marked %s as failed: %s"
                                 .formatted(
                                         verdict.time() / 1_000.0,
                                         verdict.observer(),
@@ -194,7 +204,7 @@ record Scenario(String text) {
                 .map(name -> {
                     Machine machine = simulation.machines.get(name);
                     if (machine == null) {
-                        throw new IllegalArgumentException("no node " + name);
+                        throw new IllegalArgumentException("unknown node: " + name);
                     }
                     return machine;
                 })

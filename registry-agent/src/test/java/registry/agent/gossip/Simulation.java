@@ -22,36 +22,43 @@ import org.jspecify.annotations.Nullable;
 import registry.rpc.membership.MembershipView.State;
 
 /**
- * A cluster of {@link MembershipProtocol}s with a clock that is moved by hand and a network that
- * loses, delays and cuts. All times are milliseconds.
+ * A cluster of {@link MembershipProtocol} instances with a simulated clock and a network that can
+ * drop, delay and partition traffic. All times are in milliseconds.
  */
 final class Simulation {
     private static final long UDP_SECOND = 1_000;
 
-    /** The first attempts to join come so often, later ones so rarely. */
+    /**
+     * The interval between join attempts during {@link #INITIAL_JOIN_PERIOD_MILLIS}. Later attempts
+     * use {@link #JOIN_INTERVAL_MILLIS}.
+     */
     private static final long FIRST_RETRY = 1_000;
 
     private static final long FIRST_RETRIES = 10_000;
     private static final long RETRY = 30_000;
 
-    /** Members whose addresses a node has in its configuration, or remembers. */
+    /** The number of member addresses that a node has in its configuration or its member file. */
     private static final int SEEDS = 10;
 
-    /** A node that was called dead though it was heard so recently was judged wrongly. */
+    /**
+     * The time after a message from a node within which it is an error to mark that node as failed.
+     */
     private static final long HEARD_LATELY = 1_900;
 
-    /** Until all have heard that a member lives after all, also with lost packets. */
+    /** The time that a refutation needs to reach all nodes, even with packet loss. */
     private static final long DENIAL = 1_000;
 
-    /** With lost packets a verdict is fair after so many questions without an answer. */
+    /**
+     * The number of unanswered probes that justifies marking a node as failed under packet loss.
+     */
     private static final int QUESTIONS = 5;
 
-    /** TCP sends again what was lost in a cut so long after the way is free, at the latest. */
+    /** The longest time after a partition heals until TCP retransmits the lost data. */
     private static final long RETRANSMISSION = 500;
 
     private record Event(long at, long order, Runnable action) {}
 
-    /** An observer has come to call a node dead. */
+    /** A record that an observer has marked a node as failed. */
     record Verdict(long time, Machine observer, String node) {}
 
     final Map<String, Machine> machines = new LinkedHashMap<>();
@@ -77,7 +84,7 @@ final class Simulation {
         this.traces = traces;
     }
 
-    /** A host, on which one agent may run after the other. */
+    /** A host, which runs at most one agent process at a time. */
     final class Machine {
         final String name;
         final String nodeName;
@@ -85,7 +92,7 @@ final class Simulation {
         final boolean isServer;
         final Set<Machine> hearsNot = new HashSet<>();
 
-        /** How much its time of day is ahead of the others'. */
+        /** The offset of this host's wall clock from the simulated time. */
         final long clock = random.nextInt(1_000);
 
         @Nullable Process process;
@@ -93,12 +100,12 @@ final class Simulation {
         boolean refused;
         boolean starved;
 
-        /** Who knew its last process and could see how it ended. */
+        /** The processes that knew this host's last process and could observe how it exited. */
         List<Process> witnesses = List.of();
 
         boolean left;
 
-        /** The last datagrams that it has sent, as somebody in the network may record them. */
+        /** The most recently sent datagrams, as an eavesdropper could capture them. */
         final Deque<Datagram> recorded = new ArrayDeque<>();
 
         Machine(String name, String nodeName, int number) {
@@ -126,7 +133,7 @@ final class Simulation {
         }
     }
 
-    /** An agent's process, with what JGroups would know in it. */
+    /** An agent process, including the connection state that JGroups would keep. */
     final class Process {
         final Machine machine;
         final UUID id = new UUID(random.nextLong(), random.nextLong());
@@ -142,7 +149,10 @@ final class Simulation {
         boolean frozen;
         long nextTick = Long.MAX_VALUE;
 
-        /** Inputs, datagrams and messages, for the cost of a member at rest. */
+        /**
+         * The number of events processed. Together with {@link #sent}, it measures the load on an
+         * idle member.
+         */
         long steps;
 
         long sent;
@@ -235,7 +245,10 @@ final class Simulation {
             }
         }
 
-        /** As the thread of the protocol does: first what has arrived, then the time. */
+        /**
+         * Resumes a frozen process. Like the real event loop, it handles queued messages before the
+         * next tick.
+         */
         void resume() {
             frozen = false;
             resumed = now;
@@ -369,7 +382,7 @@ final class Simulation {
 
     void thaw(Machine machine) {
         if (machine.process != null && machine.process.frozen) {
-            note(machine + " goes on");
+            note(machine + " resumes");
             machine.process.resume();
         }
     }
@@ -380,7 +393,7 @@ final class Simulation {
             return;
         }
         machine.left = true;
-        // It tells its neighbours, which may all have just lost their power.
+        // The node notifies only its neighbors, all of which may have just lost power.
         Set<UUID> told = Neighbors.of(process.id, process.table.all()).all().keySet();
         boolean isHeard = reachable(process).stream().anyMatch(other -> told.contains(other.id));
         machine.witnesses = isHeard ? witnesses(process) : List.of();
@@ -410,8 +423,8 @@ final class Simulation {
     }
 
     /**
-     * Sends what a machine has sent again and again, to all others, for twenty seconds. What was
-     * for the receiver its cipher has seen before.
+     * Replays a host's recent datagrams to the other hosts for 20 seconds. The original receiver is
+     * skipped, because its cipher would reject the duplicate.
      */
     void replay(Machine victim) {
         List<Datagram> recorded = List.copyOf(victim.recorded);
@@ -464,7 +477,10 @@ final class Simulation {
         return found;
     }
 
-    /** One that has only just started, or was never told of this process, can't remember it. */
+    /**
+     * Returns the reachable processes that know the given one. A process that has only just started
+     * may not know it.
+     */
     private List<Process> witnesses(Process process) {
         return reachable(process).stream()
                 .filter(other -> other.table.findByProcess(process.id).isPresent())
@@ -543,7 +559,10 @@ final class Simulation {
         return latency;
     }
 
-    /** TCP delivers in order, and when the way is free again. */
+    /**
+     * Sends a message over simulated TCP, which preserves order and retransmits after a partition
+     * heals.
+     */
     private void message(Process from, InetSocketAddress to, ProtocolEvent message) {
         from.sent++;
         Machine machine = byAddress.get(to);
@@ -586,13 +605,13 @@ final class Simulation {
         }
     }
 
-    // The rules
+    // Invariants
 
-    /** Looks at what a node has come to think of others. */
+    /** Checks the changes in a node's member table for incorrect failure detections. */
     private void judge(Process judge) {
         for (MemberRecord member : judge.table.all()) {
             State before = judge.said.put(member.name(), member.state());
-            // Of a process that it does not know a node has to believe what the others say.
+            // A node that does not know a member yet must accept the state that others report.
             if (before == null || before == member.state() || member.state() != State.FAILED) {
                 continue;
             }
@@ -604,20 +623,22 @@ final class Simulation {
         }
     }
 
-    /** Nobody is called dead whom most of the others hear. */
+    /** Checks that a node is not marked as failed while most other nodes can reach it. */
     private void judgeVerdict(Process judge, Process called) {
         Long last = judge.heard.get(called.id);
         if (last == null) {
-            return; // it has this from others, and will soon know better
+            return; // The observer only has a second-hand report, which will soon be refuted.
         }
         if (now - Math.max(called.resumed, healedAt) < DENIAL) {
-            return; // it was frozen or cut off, and its denial is on its way
+            return; // The subject was just frozen or partitioned, and its refutation is still in
+                    // transit.
         }
         long silent = now - last;
         String verdict =
-                "%s called %s dead, which lives; it has heard it %d ms ago"
+                "%s marked live node %s as failed, %d ms after its last message"
                         .formatted(judge.machine, called.machine, silent);
-        // What it heard last may be what had waited while it was frozen itself.
+        // The last message may have been queued while the observer was frozen, so check the link
+        // too.
         if (silent < HEARD_LATELY
                 && passes(called.machine, judge.machine)
                 && passes(judge.machine, called.machine)) {
@@ -627,8 +648,8 @@ final class Simulation {
         if (now - judge.lastHeardAny > UDP_SECOND && isDeaf(judge.machine)) {
             return;
         }
-        // Whoever has only just started is not yet known to the judge, which can't ask it, and
-        // whoever was frozen until a moment ago has not answered yet.
+        // Ignore nodes that have just started, which the observer does not know yet, and nodes
+        // that have just resumed, which have not responded yet.
         int hear = 0;
         int all = 0;
         for (Machine machine : machines.values()) {
@@ -654,13 +675,13 @@ final class Simulation {
                         .filter(when -> now - when < 2_000)
                         .count();
         boolean badLuck = loss > 0 && asked >= QUESTIONS;
-        // Without datagrams nobody can ask in another's stead.
+        // Indirect probes are not possible without UDP.
         boolean cutOff =
                 udpBlocked
                         && !(passes(called.machine, judge.machine)
                                 && passes(judge.machine, called.machine));
         if (2 * hear > all && !badLuck && !cutOff) {
-            violation("%s; %d of %d others hear it".formatted(verdict, hear, all));
+            violation("%s; %d of %d other nodes can reach it".formatted(verdict, hear, all));
         }
     }
 
@@ -669,7 +690,10 @@ final class Simulation {
                 .noneMatch(other -> other != judge && other.isWell() && passes(other, judge));
     }
 
-    /** Null when a node sees another as it should. */
+    /**
+     * Returns null if the observer sees the subject in the expected state or is not running, and
+     * otherwise a description of the mismatch.
+     */
     @Nullable String differs(Machine observer, Machine subject, @Nullable State wanted) {
         Process process = observer.process;
         if (process == null) {
@@ -681,7 +705,7 @@ final class Simulation {
                 : "%s sees %s %s, not %s".formatted(observer, subject, seen, wanted);
     }
 
-    /** Checks that all that run know of all what has become of them. */
+    /** Checks that every running node that is not frozen knows the true state of each subject. */
     void checkAgreement(Collection<Machine> subjects) {
         for (Machine observer : machines.values()) {
             if (!observer.isWell()) {

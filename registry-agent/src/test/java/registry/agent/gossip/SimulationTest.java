@@ -14,7 +14,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** The membership protocol in a simulated cluster; see {@link Scenario} for what the files say. */
+/**
+ * Tests of the membership protocol in a simulated cluster. {@link Scenario} describes the format of
+ * the scenario files.
+ */
 class SimulationTest {
     static List<Path> scenarios() throws IOException, URISyntaxException {
         var folder = Objects.requireNonNull(SimulationTest.class.getResource("scenarios"));
@@ -44,7 +47,7 @@ class SimulationTest {
         assertThat(wrong.run(1, false).violations())
                 .satisfiesExactly(
                         first -> assertThat(first).contains("n1 sees n3 FAILED, not ALIVE"),
-                        second -> assertThat(second).contains("n2 called n3 dead"));
+                        second -> assertThat(second).contains("n2 marked n3 as failed"));
     }
 
     @Test
@@ -54,7 +57,7 @@ class SimulationTest {
         }
     }
 
-    /** Who is back within five seconds has never been away. */
+    /** A node that is unreachable for less than five seconds must not be marked as failed. */
     @Test
     void noShortAbsenceIsAFailure() throws IOException {
         for (long seed = 1; seed <= Integer.getInteger("plans", 300); seed++) {
@@ -73,7 +76,7 @@ class SimulationTest {
         }
     }
 
-    /** A thousand members cost each of them as much as a hundred. */
+    /** Compares the load on one member in clusters of 100 and 1,000 members. */
     @Test
     @Tag("soak")
     void theWorkOfAMemberDoesNotDependOnTheirNumber() {
@@ -82,8 +85,8 @@ class SimulationTest {
     }
 
     /**
-     * Starts so many members within twenty seconds, waits, and then kills one and switches off the
-     * host of another. Returns what a member does at rest.
+     * Starts a cluster within 20 seconds and returns the idle load per member. Also checks that a
+     * killed agent and a powered-off host are detected.
      */
     private static double inputsAndMessagesPerSecond(int members) {
         var simulation = new Simulation(1, false);
@@ -126,7 +129,7 @@ class SimulationTest {
         Path trace = Path.of("target", "failed-plan.txt");
         Files.write(trace, plan.run(seed, true).trace());
         throw new AssertionError(
-                "%s%nwith seed %d, as a scenario file:%n%s%nall that happened is in %s"
+                "%s%nseed %d, scenario:%n%s%nthe full trace is in %s"
                         .formatted(String.join("\n", violations), seed, plan.text(), trace));
     }
 }

@@ -22,7 +22,10 @@ import registry.agent.config.AgentConfig;
 import registry.api.Member;
 import registry.rpc.encryption.Keyring;
 
-/** A node on loopback, and what tests ask of it. */
+/**
+ * The configuration of a test node on the loopback interface, with helpers for starting and
+ * inspecting nodes.
+ */
 record TestNode(
         String name,
         String id,
@@ -103,8 +106,9 @@ record TestNode(
     }
 
     /**
-     * Below those that the kernel gives to connections, which might take it meanwhile; each once:
-     * of fifty by chance two are the same one time of eighteen.
+     * Returns a free port below the ephemeral range, so that an outgoing connection cannot take it
+     * before it is used. No port is returned twice, because 50 random ports contain a duplicate in
+     * one of 18 runs.
      */
     static int freePort() throws IOException {
         while (true) {
@@ -120,7 +124,7 @@ record TestNode(
         }
     }
 
-    /** 0 for one that is not known. */
+    /** Returns the status of a member, or 0 if the member is unknown. */
     static int statusOf(Membership seenBy, String name) {
         return seenBy.members().stream()
                 .filter(m -> m.name().equals(name))
@@ -146,7 +150,7 @@ record TestNode(
                 });
     }
 
-    /** Connections are cut, not ended, as a kernel does for a killed process. */
+    /** Simulates a killed process by cutting its connections without a graceful shutdown. */
     static void kill(GossipMembership member) throws Exception {
         member.protocol().datagrams().close();
         ((GossipTcp) member.protocol().getTransport()).clearConnections(false);

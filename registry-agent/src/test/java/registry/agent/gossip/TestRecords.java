@@ -10,7 +10,7 @@ import java.util.UUID;
 import registry.api.json.Json;
 import registry.rpc.membership.MembershipView.State;
 
-/** Creates member records for tests. */
+/** A factory of member records for tests. */
 final class TestRecords {
     private TestRecords() {}
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import org.junit.jupiter.api.Test;
 
 class AgentLogTest {
-    /** A registered name once made a line of its own, in the form of any line of the log. */
+    /** Regression test: a service name with a newline could forge a log line. */
     @Test
     void controlCharactersCannotForgeALine() {
         assertThat(

@@ -10,7 +10,9 @@ import org.junit.jupiter.api.Test;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Who listens to the log with a level of their own. */
+/**
+ * Tests of log taps, which receive log lines at a level that is independent of the configuration.
+ */
 class LogTapTest {
     private static final Logger OURS = LoggerFactory.getLogger("registry.agent.http.Thing");
     private static final Logger JETTY = LoggerFactory.getLogger("org.eclipse.jetty.io.Thing");
@@ -44,7 +46,7 @@ class LogTapTest {
         assertThat(lines.getLast()).contains("[WARN]", "also heard");
     }
 
-    /** To carry a line makes Jetty log at its lowest levels, which would be the next line. */
+    /** Streaming a line makes Jetty log at debug level, which would produce another line. */
     @Test
     void doesNotHearOfItsOwnCarriage() throws Exception {
         AgentLog.setLevel("trace");

@@ -60,7 +60,7 @@ class RotatingFileTest {
         assertThatThrownBy(
                         () -> new RotatingFile(new LogFile(file + "/x/", 0, DAY, 0), clock).close())
                 .isInstanceOf(IOException.class)
-                .hasMessageMatching("log_file can't be written: " + file + "[/x]*: \\w.*");
+                .hasMessageMatching("failed to open log_file: " + file + "[/x]*: \\w.*");
     }
 
     @Test
@@ -98,7 +98,7 @@ class RotatingFileTest {
         }
     }
 
-    /** As logrotate does it. */
+    /** Simulates logrotate. */
     @Test
     void aFileThatAnotherProgramHasRenamedIsWrittenUntilToldOtherwise() throws IOException {
         var config = new LogFile(folder.resolve("a.log").toString(), 0, DAY, 0);
@@ -126,7 +126,7 @@ class RotatingFileTest {
         assertThat(folder.resolve("a.log")).hasContent("next");
     }
 
-    /** The folder may belong to root, and the agent to another user. */
+    /** The directory may be owned by root while the agent runs as another user. */
     @Test
     void linesGoOnToTheRenamedFileWhenNoOtherCanBeMade() throws IOException {
         Path inner = Files.createDirectory(folder.resolve("inner"));

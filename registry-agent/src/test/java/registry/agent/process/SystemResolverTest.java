@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class SystemResolverTest {
-    /** The JVM takes the first that it finds. */
+    /** The JVM uses the first provider that it finds. */
     @Test
     void theJvmFindsItBeforeThatOfTheDnsLibrary() {
         assertThat(ServiceLoader.load(InetAddressResolverProvider.class))
@@ -23,7 +23,7 @@ class SystemResolverTest {
                 .isInstanceOf(SystemResolver.class);
     }
 
-    /** The start took ten seconds longer while no DNS server answered. */
+    /** Regression test: startup took ten seconds longer when no DNS server responded. */
     @Test
     void ownNameIsNotWaitedFor() throws UnknownHostException {
         var silent = new CompletableFuture<Stream<InetAddress>>();

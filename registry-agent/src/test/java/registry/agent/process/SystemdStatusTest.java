@@ -37,15 +37,15 @@ class SystemdStatusTest {
     @Test
     void aServerSaysWhomItWaitsFor() {
         assertThat(SystemdStatus.describe(true, 3, "", List.of(one, client), 0))
-                .isEqualTo("waiting for 2 more servers: 1 of 3 are here");
+                .isEqualTo("waiting for 2 more servers: 1 of 3 found");
         assertThat(SystemdStatus.describe(true, 3, "", List.of(one, two, dead), 0))
-                .isEqualTo("waiting for 1 more server: 2 of 3 are here");
+                .isEqualTo("waiting for 1 more server: 2 of 3 found");
         assertThat(SystemdStatus.describe(true, 1, "", List.of(one), 0))
                 .isEqualTo("waiting for a leader among 1 server");
         assertThat(SystemdStatus.describe(true, 3, "10.0.0.2:8300", List.of(one, two, client), 12))
                 .isEqualTo("leader n2, 2 servers, 12 services");
         assertThat(SystemdStatus.describe(true, 1, "10.0.0.1:8300", List.of(), 1))
-                .as("before gossip is open")
+                .as("before gossip has started")
                 .isEqualTo("leader 10.0.0.1:8300, 1 server, 1 service");
     }
 
@@ -57,7 +57,7 @@ class SystemdStatusTest {
                 .isEqualTo("2 servers, 2 services");
     }
 
-    /** A listener that accepts nothing is what a stuck agent looks like. */
+    /** A listener that never accepts connections simulates a hung agent. */
     @Test
     void silenceIsNoSignOfLife() throws Exception {
         try (var stuck = new ServerSocket(0, 5, InetAddress.getLoopbackAddress())) {
@@ -78,7 +78,7 @@ class SystemdStatusTest {
                         }
                     });
             assertThat(SystemdStatus.answers(api, Duration.ofSeconds(30)))
-                    .as("a connection that is refused by a limit")
+                    .as("a connection that is closed by a limit counts as a response")
                     .isTrue();
         }
     }

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.MembershipView.State;
 
-/** One server at a time saves snapshots. */
+/** Tests the selection of the one server that saves snapshots. */
 class SnapshotOwnerElectionTest {
     private static MembershipView.Peer peer(String name, State state, boolean saves) {
         SortedMap<String, String> tags = new TreeMap<>();

@@ -23,7 +23,10 @@ import registry.server.snapshot.ArchiveInfo;
 import registry.server.snapshot.SnapshotArchive;
 import registry.server.state.State;
 
-/** Snapshots come when they are due, are whole, and replace the old ones only then. */
+/**
+ * Tests that snapshots are saved when due, and that old ones are deleted only after a new one is
+ * verified.
+ */
 class SnapshotSchedulerTest {
     private static final Instant BEGIN = Instant.parse("2026-01-01T00:00:00Z");
     private static final Duration HOUR = Duration.ofHours(1);
@@ -66,7 +69,7 @@ class SnapshotSchedulerTest {
                 () -> now);
     }
 
-    /** Saves one after the other, an hour apart. */
+    /** Saves the given number of snapshots, one hour apart. */
     private void save(SnapshotScheduler schedule, int times) throws InterruptedException {
         for (int i = 0; i < times; i++) {
             assertThat(schedule.step()).isEmpty();
@@ -91,7 +94,7 @@ class SnapshotSchedulerTest {
         assertThat(schedule.step()).isNull();
         now = now.plus(HOUR).minusSeconds(1);
         assertThat(schedule.step()).isNull();
-        // Another process, such as this one after a restart, goes on from there.
+        // A new process, such as this one after a restart, continues the same schedule.
         assertThat(schedule(store(30, dir, "")).step()).isNull();
         now = now.plusSeconds(1);
         assertThat(schedule(store(30, dir, "")).step()).isEmpty();
@@ -136,7 +139,7 @@ class SnapshotSchedulerTest {
         var schedule = schedule(store(1, dir, ""));
         save(schedule, 1);
         archive[archive.length / 2] ^= 1;
-        assertThat(schedule.step()).startsWith("what was saved is not whole: ");
+        assertThat(schedule.step()).startsWith("snapshot verification failed: ");
         assertThat(files()).containsExactly(name(BEGIN));
     }
 
@@ -159,7 +162,7 @@ class SnapshotSchedulerTest {
         assertThat(dir.resolve("scratch")).isEmptyDirectory();
         SnapshotStore failing = store(1, null, "echo no bucket; exit 3");
         assertThatThrownBy(() -> failing.save(out -> out.write(archive), now))
-                .hasMessage("the command failed: no bucket");
+                .hasMessage("snapshot command failed: no bucket");
     }
 
     @Test

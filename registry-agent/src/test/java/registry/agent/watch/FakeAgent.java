@@ -12,7 +12,10 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.Executors;
 
-/** An agent with one state: a query that knows its index waits for the next one. */
+/**
+ * A fake agent that serves one response for all paths. A query with the current index blocks until
+ * the index changes.
+ */
 final class FakeAgent implements AutoCloseable {
     private final HttpServer server;
     private final List<String> requests = Collections.synchronizedList(new ArrayList<>());
@@ -35,7 +38,7 @@ final class FakeAgent implements AutoCloseable {
         return List.copyOf(requests);
     }
 
-    /** Changes the state and wakes whoever waits. */
+    /** Sets the response and wakes the blocked queries. */
     synchronized void set(long nextIndex, int nextStatus, String nextBody) {
         index = nextIndex;
         status = nextStatus;

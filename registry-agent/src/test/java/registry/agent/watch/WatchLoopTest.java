@@ -114,7 +114,7 @@ class WatchLoopTest {
                 .startsWith("/v1/catalog/services", "/v1/catalog/services?index=3");
     }
 
-    // The index of events takes all 64 bits.
+    // The index of the event list uses all 64 bits.
     @Test
     void eventsAreHandledOnceAndNotThoseBeforeTheWatch() throws InterruptedException {
         agent.set(-3, 200, "[{\"ID\":\"a\"}]");
@@ -130,7 +130,8 @@ class WatchLoopTest {
                         "/v1/event/list?name=deploy&index=18446744073709551613",
                         "/v1/event/list?name=deploy&index=18446744073709551614");
         end();
-        // An agent forgets events when it ends, and gets some back from others.
+        // An agent loses its events when it restarts, and may receive some again from other
+        // members.
         agent.set(1, 200, "[]");
         run(watch);
         await().until(() -> agent.requests().size() == 5);
@@ -146,7 +147,7 @@ class WatchLoopTest {
         assertThat(next()).startsWith("3 ");
         await().until(() -> saved.size() == 1);
         end();
-        // While the agent is away its node is, too.
+        // While the agent is down, its node is missing from the result.
         agent.set(4, 200, "[]");
         pause = () -> agent.set(5, 200, "[{\"Node\":\"a\",\"ModifyIndex\":5}]");
         run("{\"type\": \"nodes\"}");
@@ -177,8 +178,8 @@ class WatchLoopTest {
         assertThat(next()).isEqualTo("5 {\"b\":[]}");
     }
 
-    // An index that falls (a restored snapshot) means: begin anew. Asking with the old one would
-    // wait for a number long gone.
+    // After a snapshot restore the index can go backward. The watch must reset it, or it would
+    // block on an index that is far in the future.
     @Test
     void anIndexThatFallsBeginsAnew() throws InterruptedException {
         agent.set(900, 200, "{\"a\":[]}");

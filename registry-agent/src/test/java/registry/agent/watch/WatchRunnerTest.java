@@ -30,7 +30,7 @@ class WatchRunnerTest {
     private FakeAgent agent;
     private WatchRunner watchRunner;
 
-    /** In memory. */
+    /** An in-memory store. */
     private final WatchStore store =
             new WatchStore() {
                 private final Map<String, String> rows = new ConcurrentHashMap<>();
@@ -156,8 +156,8 @@ class WatchRunnerTest {
         }
     }
 
-    // A program that leaves a child in the background, as "service haproxy reload" does, holds the
-    // pipe for as long as that lives.
+    // A command such as "service haproxy reload" leaves a background process that keeps the output
+    // pipe open.
     @Test
     void whatAProgramLeavesRunningDoesNotHoldUpTheWatch() throws Exception {
         var output = new ArrayList<String>();

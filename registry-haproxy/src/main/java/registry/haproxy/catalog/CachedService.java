@@ -22,27 +22,46 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.LogSanitizer;
 
 /**
- * The last good answer for one service, and which of its instances are served under the policies of
- * the service. When none is healthy, the last ones are served while they are registered, or when
- * the registry has lost them. Not thread-safe.
+ * The last known instances of one service, and the rules that decide which of them HAProxy serves.
+ *
+ * <p>Healthy instances are always served. An instance in maintenance is served as draining until
+ * the service's {@code drain} time has passed. When a response has neither kind, the previous
+ * instances are kept for up to the {@code on_empty} time:
+ *
+ * <ol>
+ *   <li>An instance that is still registered but failing is kept.
+ *   <li>If the index has gone backward, the registry has probably lost data, so instances that are
+ *       missing from the response are kept too.
+ *   <li>Otherwise, a response without any matching instance means that the instances were
+ *       deregistered. They are kept only for a short grace period.
+ *   <li>An instance that no longer matches the selectors, or whose address now belongs to another
+ *       service, is dropped immediately.
+ * </ol>
+ *
+ * <p>Not thread-safe.
  */
 final class CachedService {
     /**
-     * What vanishes within this time vanishes together: it is rarely one answer. So long the last
-     * instances are served when they have been deregistered.
+     * How long the last instances are still served after they are deregistered. Instances that
+     * disappear within this period are treated as having disappeared together, because a mass
+     * deregistration usually spans several responses.
      */
     private static final Duration TOGETHER = Duration.ofSeconds(2);
 
     /**
-     * The index of a registry that went back to an older state and lists none. It is above any
-     * other: what the registry says later is no evidence that they are gone.
+     * The index recorded when the registry has gone back to an older state that has no instances.
+     * It is the largest unsigned value, so later empty responses are not mistaken for
+     * deregistrations either.
      */
     private static final long LOST = -1;
 
-    /** The read that the instances come from. */
+    /**
+     * The query and the settings that produced these instances, used to detect a configuration
+     * change.
+     */
     final String question;
 
-    /** Whose question it was last; null until it is asked. */
+    /** The configuration that last used this entry; null until it is first used. */
     @Nullable ServiceConfig service;
 
     /** The last address of each host name, which is used until a lookup succeeds. */
@@ -67,7 +86,7 @@ final class CachedService {
         this.restored = restored;
     }
 
-    /** Returns whether it is the first answer. */
+    /** Applies a response from the registry, and returns whether it is the first since startup. */
     boolean answered(HealthResponse answer, long newIndex, Instant now) {
         boolean isFirst = lastResponseAt == null;
         if (emptySince == null) {
@@ -83,7 +102,7 @@ final class CachedService {
         error = null;
         skipped = answer.skipped();
         critical = answer.critical();
-        // A lower index is that of an older state, or of a new registry.
+        // A lower index means that the registry was restored from a snapshot or replaced.
         boolean isLost = Long.compareUnsigned(newIndex, index) < 0;
         index = isLost && answer.members().isEmpty() ? LOST : newIndex;
         if (!answer.members().isEmpty()) {
@@ -108,14 +127,17 @@ final class CachedService {
         return isFirst;
     }
 
-    /** Returns whether there were others. */
+    /** Keeps only the matching instances, and returns whether any were removed. */
     private boolean keep(Predicate<Endpoint> kept) {
         int before = lastGood.size();
         lastGood = lastGood.stream().filter(member -> kept.test(member.endpoint())).toList();
         return lastGood.size() < before;
     }
 
-    /** Gives up addresses that another service has now. Returns whether there were any. */
+    /**
+     * If this service has no healthy instance, drops the addresses that now belong to {@code
+     * other}. Returns whether any were dropped.
+     */
     boolean yieldTo(CachedService other) {
         return emptySince != null
                 && !lastGood.isEmpty()
@@ -130,7 +152,7 @@ final class CachedService {
         return service == null ? question : service.service();
     }
 
-    /** Whether the last instances were deregistered, and have had their time. */
+    /** Returns whether the last instances were deregistered and the grace period has passed. */
     private boolean isGone(Instant now) {
         return goneSince != null && goneSince.plus(TOGETHER).isBefore(now);
     }
@@ -151,14 +173,14 @@ final class CachedService {
         return lastResponseAt != null || error != null;
     }
 
-    /** All that were listed last, drained or not. */
+    /** Returns the last known instances, including those that have finished draining. */
     List<DesiredServer> lastGood() {
         return lastGood;
     }
 
     /**
-     * The instances to serve, without those whose drain time has passed. Empty while nothing is
-     * known, which does not mean that there are none.
+     * Returns the instances to serve, without those whose drain time has passed. Returns an empty
+     * optional if the instances are not known yet.
      */
     Optional<List<DesiredServer>> members(ServiceConfig service, Instant now) {
         if (!isKnown()) {
@@ -185,7 +207,7 @@ final class CachedService {
         return Optional.of(List.copyOf(members));
     }
 
-    /** Instances that have had their time to drain. */
+    /** Returns the addresses of the instances whose drain time has passed. */
     Set<Endpoint> expired(ServiceConfig service, Instant now) {
         return drainingSince.keySet().stream()
                 .filter(endpoint -> isExpired(endpoint, service, now))
@@ -201,12 +223,13 @@ final class CachedService {
         boolean stale = !members.isEmpty() && (emptySince != null || lastResponseAt == null);
         String why =
                 error == null && stale && index == LOST
-                        ? "its index went back, and it lists no instance any more"
+                        ? "the registry's index went backward and it lists no instances; it may "
+                                + "have lost data"
                         : error;
         return new DesiredState.View(members, skipped, lastResponseAt, why, stale);
     }
 
-    /** As {@link #restored} reads it. */
+    /** Returns the state to persist, in the format that {@link #fromJson} reads. */
     JsonNode saved() {
         ObjectNode root =
                 Json.mapper().createObjectNode().put("question", question).put("index", index);

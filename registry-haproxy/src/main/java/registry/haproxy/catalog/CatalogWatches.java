@@ -16,8 +16,8 @@ import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
- * One blocking query per service, each on a virtual thread; its answers go to {@link DesiredState},
- * and the engine is woken.
+ * The blocking queries for all services, each on its own virtual thread. Responses are applied to
+ * {@link DesiredState}, and a callback reports the services that changed. Thread-safe.
  */
 public final class CatalogWatches implements AutoCloseable {
     private final DesiredState desired;
@@ -39,7 +39,10 @@ public final class CatalogWatches implements AutoCloseable {
     }
 
     /**
-     * @param changed gets the key of each service whose instances have changed
+     * Creates an instance without watches. Call {@link #watch} to start them.
+     *
+     * @param onChange called on a background thread with the key of each service whose instances
+     *     have changed
      */
     public CatalogWatches(DesiredState desired, Consumer<String> changed) {
         this.desired = desired;
@@ -72,7 +75,7 @@ public final class CatalogWatches implements AutoCloseable {
         }
     }
 
-    /** The agents of the present input, in their order. For any thread. */
+    /** Returns the clients for the configured agents, in configuration order. */
     public List<RegistryClient> clients() {
         return clients;
     }
@@ -84,8 +87,9 @@ public final class CatalogWatches implements AutoCloseable {
     }
 
     /**
-     * Never asks with {@code passing}: an instance in maintenance does not pass, but must be known
-     * to be drained. The companion filters the answer itself.
+     * Returns the health query for a service. It does not use the {@code passing} parameter,
+     * because an instance in maintenance is not passing but must be seen in order to be drained.
+     * The controller filters the response itself.
      */
     static String path(ServiceConfig service) {
         var query = new UrlQuery();
@@ -100,10 +104,10 @@ public final class CatalogWatches implements AutoCloseable {
     }
 
     /**
-     * The desired state according to the registry at this moment, for commands that run once. Each
-     * service is asked of the first agent that answers.
+     * Queries each service once and returns the resulting desired state, for one-shot commands. The
+     * agents are tried in order until one responds.
      *
-     * @throws IOException when a service can't be read
+     * @throws IOException if no agent returns a usable response for a service
      */
     public static DesiredState ask(ControllerConfig config)
             throws IOException, InterruptedException {

@@ -27,9 +27,9 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.ControllerConfig.Subset;
 
 /**
- * What HAProxy should serve: the last good answer for each service, under its policy. It is stored
- * on disk, so that a companion that starts without the registry continues where the last one ended.
- * Safe for any thread.
+ * The instances that HAProxy should serve, derived from the last successful response for each
+ * service. The state is persisted, so that the controller can restart while the registry is
+ * unavailable. Thread-safe.
  */
 public final class DesiredState {
     private static final Logger LOG = LoggerFactory.getLogger(DesiredState.class);
@@ -41,11 +41,14 @@ public final class DesiredState {
     private final Map<String, CachedService> services = new LinkedHashMap<>();
 
     /**
-     * The outside view of one service.
+     * A snapshot of one service for status reporting.
      *
-     * @param lastResponseAt null while no agent has answered since the start
-     * @param error why the last question failed; null when it did not
-     * @param stale whether members are served that the registry no longer lists
+     * @param lastResponseAt the time of the last response, or null if there has been none since
+     *     startup
+     * @param error the error of the last query or a warning about lost data; null if there is
+     *     neither
+     * @param stale whether the instances come from an earlier response, because the registry
+     *     reports no healthy instance or has not responded since startup
      */
     public record View(
             List<DesiredServer> members,
@@ -54,12 +57,15 @@ public final class DesiredState {
             @Nullable String error,
             boolean stale) {}
 
-    /** As the companion with this input has it, or had it last. */
+    /** Returns the desired state that is persisted in the configured data directory. */
     public static DesiredState of(ControllerConfig config) {
         return new DesiredState(config.dataDir().resolve("last-good.json"), Clock.systemUTC());
     }
 
-    /** Begins with what {@code file} remembers, if it does. */
+    /**
+     * Creates a desired state and loads {@code file}. The state starts empty if the file is missing
+     * or unreadable.
+     */
     public DesiredState(Path file, Clock clock) {
         this.file = file;
         this.clock = clock;
@@ -78,17 +84,18 @@ public final class DesiredState {
             }
         } catch (IOException e) {
             LOG.warn(
-                    "{} cannot be read, starting without the last good answers: {}",
+                    "failed to read cached instances, starting without them: path={} error=\"{}\"",
                     file,
                     e.toString());
         }
     }
 
     /**
-     * Returns the keys of the services of which other instances should be served now. The answer to
-     * an interrupted thread is not used: another watch may have a newer one already.
+     * Applies a health response, and returns the keys of the services whose instances have changed.
+     * The response is ignored if the calling thread is interrupted, because its watch was stopped
+     * and a replacement may already have applied a newer response.
      *
-     * @param index of the answer
+     * @param index the {@code X-Consul-Index} of the response, unsigned
      */
     public synchronized Set<String> answered(
             ServiceConfig service, HealthResponse answer, long index) {
@@ -98,7 +105,8 @@ public final class DesiredState {
         }
         Optional<List<DesiredServer>> before = members(service);
         boolean isFirst = asked(service).answered(answer, index, clock.instant());
-        // Clients of a service without instances must not reach another at an old address.
+        // A service without healthy instances must not send its clients to an old address that
+        // another service has taken over.
         services.forEach((key, empty) -> {
             for (CachedService other : services.values()) {
                 if (empty.yieldTo(other)) {
@@ -112,7 +120,7 @@ public final class DesiredState {
         return changed;
     }
 
-    /** Forgets all other services. */
+    /** Removes all services other than the given ones. */
     synchronized void follow(List<ServiceConfig> followed) {
         services.keySet().retainAll(followed.stream().map(ServiceConfig::key).toList());
     }
@@ -124,17 +132,18 @@ public final class DesiredState {
     }
 
     /**
-     * The members to serve. Empty while nothing is known, which does not mean that there are none.
+     * Returns the instances to serve, with HAProxy weights. Returns an empty optional if the
+     * instances are not known yet, and an empty list if there are none.
      */
     public synchronized Optional<List<DesiredServer>> members(ServiceConfig service) {
         return members(service, _ -> true);
     }
 
     /**
-     * Returns the members to serve, like {@link #members(ServiceConfig)}, with weights that keep
-     * the percentages of a split although HAProxy cannot use some instances.
+     * Returns the instances to serve, like {@link #instances(ServiceConfig)}, with weights that
+     * preserve the percentages of a split while some instances are down.
      *
-     * @param isUp whether HAProxy can send requests to an address now
+     * @param isUp whether HAProxy can currently send requests to an address
      */
     public synchronized Optional<List<DesiredServer>> members(
             ServiceConfig service, Predicate<Endpoint> isUp) {
@@ -156,7 +165,7 @@ public final class DesiredState {
         }
     }
 
-    /** Instances in the answer whose drain time has passed. */
+    /** Returns the addresses of the draining instances whose drain time has passed. */
     public synchronized Set<Endpoint> expired(ServiceConfig service) {
         return known(service).expired(service, clock.instant());
     }
@@ -166,8 +175,11 @@ public final class DesiredState {
         return known(service).isCritical(endpoint);
     }
 
-    /** All instances of the service that were listed last, drained or not. */
-    public synchronized List<DesiredServer> known(String serviceKey) {
+    /**
+     * Returns the last known instances of the service, including those that have finished draining.
+     * Returns an empty list for an unknown service.
+     */
+    public synchronized List<DesiredServer> lastKnownInstances(String serviceKey) {
         CachedService known = services.get(serviceKey);
         return known == null ? List.of() : known.lastGood();
     }
@@ -176,12 +188,12 @@ public final class DesiredState {
         return known(service).isKnown();
     }
 
-    /** Whether an agent has been asked since the start, with or without success. */
+    /** Returns whether a query for the service has succeeded or failed since startup. */
     public synchronized boolean isAsked(ServiceConfig service) {
         return known(service).isAsked();
     }
 
-    /** The services that something is known of, the first one first. */
+    /** Returns the keys of the cached services, in the order in which they were added. */
     public synchronized List<String> keys() {
         return List.copyOf(services.keySet());
     }
@@ -190,7 +202,7 @@ public final class DesiredState {
         return known(service).view(members(service).orElse(List.of()));
     }
 
-    /** Writes the last good answers if they have changed. */
+    /** Persists the last known instances if they have changed. Blocks until the file is fsynced. */
     public void save() throws IOException {
         // The lock is not held during the fsync, which would delay changes.
         AtomicFile.write(file, Json.write(saved()));
@@ -206,7 +218,10 @@ public final class DesiredState {
         return root;
     }
 
-    /** What is known of the service, kept from now on in the place of another with its key. */
+    /**
+     * Returns the cache entry for the service and stores it, replacing any entry that has the same
+     * key but a different query.
+     */
     @GuardedBy("this")
     private CachedService asked(ServiceConfig service) {
         CachedService known = known(service);
@@ -215,8 +230,9 @@ public final class DesiredState {
     }
 
     /**
-     * The stored answer to another read with the same key is not used. It stays, for {@code
-     * service} may be of an input that was replaced meanwhile.
+     * Returns the cache entry for the service, or a new empty entry if the cached one belongs to a
+     * different query. The cached entry is not replaced, because {@code service} may come from an
+     * outdated configuration.
      */
     @GuardedBy("this")
     private CachedService known(ServiceConfig service) {

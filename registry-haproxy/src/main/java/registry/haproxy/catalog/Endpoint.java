@@ -6,19 +6,21 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * An IP address and a port that HAProxy connects to. It is only made from parsed numbers, so its
- * text is safe in any file.
+ * An IP address and port that HAProxy connects to. Its text form is built from numbers only, so it
+ * is safe to write to configuration files and socket commands.
  */
 public record Endpoint(InetAddress address, int port) {
-    // Some parsers read "010" as 8, others as 10.
+    // Leading zeros are rejected, because some parsers read "010" as 8 and others as 10.
     private static final Pattern LITERAL =
             Pattern.compile(
                     "(0|[1-9]\\d{0,2})(\\.(0|[1-9]\\d{0,2})){3}|(?=.*:)[0-9a-fA-F:.]{2,45}");
 
-    /** What a server slot that is not in use points to. */
+    /** The placeholder address of an unused server slot. */
     public static final Endpoint UNUSED = new Endpoint(InetAddress.ofLiteral("127.0.0.1"), 1);
 
-    /** The address, or empty when {@code text} is anything but a plain IPv4 or IPv6 address. */
+    /**
+     * Parses a plain IPv4 or IPv6 literal. Returns empty for any other text, and never queries DNS.
+     */
     public static Optional<InetAddress> parseAddress(String text) {
         try {
             return LITERAL.matcher(text).matches()
@@ -29,12 +31,15 @@ public record Endpoint(InetAddress address, int port) {
         }
     }
 
-    /** The address without brackets, as the runtime API takes it. */
+    /** Returns the address without brackets, as the runtime API expects it. */
     public String addressText() {
         return address.getHostAddress();
     }
 
-    /** As a {@code server} line takes it. */
+    /**
+     * Returns {@code address:port} as used in a {@code server} line, with an IPv6 address in
+     * brackets.
+     */
     @Override
     public String toString() {
         return address instanceof Inet6Address

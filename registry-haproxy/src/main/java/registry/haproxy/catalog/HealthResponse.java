@@ -21,13 +21,15 @@ import registry.haproxy.config.ControllerConfig.Subset;
 import registry.haproxy.config.LogSanitizer;
 
 /**
- * One answer of {@code /v1/health/service/NAME}. Anyone who may register a service writes its
- * entries, so nothing in them is trusted, and one bad entry does not affect the others.
+ * A parsed response from {@code /v1/health/service/NAME}. Any client that can register a service
+ * controls the entries, so they are treated as untrusted, and an invalid entry does not affect the
+ * others.
  *
- * @param members may get traffic
- * @param failing where instances are that are not healthy
+ * @param instances the instances that are healthy or draining, sorted by name
+ * @param failing the addresses of the unhealthy instances
  * @param critical the failing instances that have a critical check, not just a warning
- * @param others where instances are that are registered and not asked for, as far as that is known
+ * @param unselected the known addresses of registered instances that the service does not select
+ * @param skipped the instances with an invalid or duplicate registration
  */
 public record HealthResponse(
         List<DesiredServer> members,
@@ -47,10 +49,10 @@ public record HealthResponse(
         try {
             list = Json.mapper().readTree(body);
         } catch (JsonProcessingException e) {
-            throw new IOException("the answer is not JSON: " + e.getOriginalMessage());
+            throw new IOException("response is not valid JSON: " + e.getOriginalMessage());
         }
         if (!list.isArray()) {
-            throw new IOException("the answer is not a list");
+            throw new IOException("response is not a JSON array");
         }
         return list.valueStream().toList();
     }
@@ -85,7 +87,7 @@ public record HealthResponse(
     }
 
     /**
-     * Sorts the entries of a response by what HAProxy should do with them.
+     * Classifies the entries of a response by what HAProxy should do with them.
      *
      * @param resolved the current address of each host name that has one
      */
@@ -116,13 +118,14 @@ public record HealthResponse(
                     }
                 }
             } catch (IllegalArgumentException e) {
-                // An instance that the service does not select may have any address.
+                // An invalid registration is reported only if the service selects the instance.
                 if (hasMeta(entry, service)) {
                     skipped.add(new SkippedInstance(name, String.valueOf(e.getMessage())));
                 }
             }
         }
-        // Answers come in any order; the same set shall always give the same file.
+        // The order of entries is unspecified. Sort them so that the same instances always produce
+        // the same file.
         List<DesiredServer> sorted = new ArrayList<>(members.values());
         sorted.sort(
                 Comparator.comparing(DesiredServer::name)
@@ -164,8 +167,8 @@ public record HealthResponse(
     }
 
     /**
-     * The one to serve of two with the same address: the first, unless only the second takes
-     * requests.
+     * Chooses between two instances with the same address, and records the other as skipped. The
+     * first wins unless only the second accepts requests.
      */
     private static DesiredServer oneOf(
             DesiredServer first, DesiredServer second, List<SkippedInstance> skipped) {
@@ -176,7 +179,10 @@ public record HealthResponse(
         return served;
     }
 
-    /** This answer, when {@code all} has every instance of the service. */
+    /**
+     * Returns a copy in which every address in {@code all}, the response to a query without
+     * selectors, is added to {@link #unselected}.
+     */
     HealthResponse among(HealthResponse all) {
         Set<Endpoint> rest = new HashSet<>(others);
         rest.addAll(all.others);
@@ -186,19 +192,24 @@ public record HealthResponse(
     }
 
     /**
-     * Names never reach HAProxy. But a name with control characters, or a very long one, is
-     * probably an attack, and no operator could type it to drain the instance.
+     * Rejects a name that is very long or contains control characters. Such a name is probably an
+     * attack, and an operator could not type it to drain the instance.
      */
     private static void refuseBadName(String name) {
         if (name.length() > MAX_NAME) {
-            throw new IllegalArgumentException("a name of " + name.length() + " characters");
+            throw new IllegalArgumentException(
+                    "node name or service ID is too long: " + name.length() + " characters");
         }
         if (name.codePoints().anyMatch(Character::isISOControl)) {
-            throw new IllegalArgumentException("a control character in its name");
+            throw new IllegalArgumentException(
+                    "node name or service ID contains a control character");
         }
     }
 
-    /** Empty when the instance is as good as any but may not take traffic now. */
+    /**
+     * Converts a valid entry. Returns empty if the instance is unhealthy or does not match the
+     * service's {@code meta} selector.
+     */
     private static Optional<DesiredServer> member(
             JsonNode entry, Endpoint endpoint, String name, ServiceConfig service) {
         if (!hasMeta(entry, service)) {

@@ -39,7 +39,10 @@ final class HostResolver implements AutoCloseable {
     private static final ExecutorService LOOKUP_THREADS =
             Executors.newCachedThreadPool(Thread.ofPlatform().name("lookup").daemon().factory());
 
-    /** IPv4 first, and independent of the order of the DNS records. */
+    /**
+     * The order of preference for addresses: IPv4 first, and independent of the order of the DNS
+     * records.
+     */
     private static final Comparator<InetAddress> PREFERENCE =
             Comparator.<InetAddress>comparingInt(address -> address.getAddress().length)
                     .thenComparing(InetAddress::getAddress, Arrays::compareUnsigned);
@@ -57,6 +60,8 @@ final class HostResolver implements AutoCloseable {
     private boolean closed;
 
     /**
+     * Creates a resolver that tracks no names yet.
+     *
      * @param lastKnown addresses to use until a lookup succeeds
      * @param onChange called on a background thread after an address has changed
      */
@@ -131,7 +136,7 @@ final class HostResolver implements AutoCloseable {
         } finally {
             lookups.release();
         }
-        // With several records, an instance keeps its address for as long as that is listed.
+        // If a name has several records, keep the current address as long as it is one of them.
         if (!found.contains(addresses.get(name))) {
             addresses.put(name, Collections.min(found, PREFERENCE));
             onChange.run();

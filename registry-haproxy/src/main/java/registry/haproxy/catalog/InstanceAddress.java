@@ -79,11 +79,11 @@ record InstanceAddress(String host, int port) {
         // With 0.0.0.0, HAProxy would connect to the address that the client connected to.
         if (address.isAnyLocalAddress() || address.isMulticastAddress()) {
             throw new IllegalArgumentException(
-                    "address " + address.getHostAddress() + " is not that of one host");
+                    "address " + address.getHostAddress() + " is not a unicast address");
         }
         var endpoint = new Endpoint(address, port);
         if (endpoint.equals(Endpoint.UNUSED)) {
-            throw new IllegalArgumentException(endpoint + " marks an unused server");
+            throw new IllegalArgumentException(endpoint + " is reserved for unused server slots");
         }
         return endpoint;
     }

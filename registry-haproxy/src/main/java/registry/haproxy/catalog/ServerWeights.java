@@ -29,9 +29,9 @@ final class ServerWeights {
     private ServerWeights() {}
 
     /**
-     * Returns the members, in the same order, with the weights to set in HAProxy.
+     * Returns the instances, in the same order, with the weights to set in HAProxy.
      *
-     * @param isUp whether HAProxy can send requests to an address now
+     * @param isUp whether HAProxy can currently send requests to an address
      */
     static List<DesiredServer> assign(
             List<DesiredServer> members, List<Subset> split, Predicate<Endpoint> isUp) {

@@ -25,9 +25,9 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.LogSanitizer;
 
 /**
- * Asks for the instances of one service with {@code index} and {@code wait}, again and again, so
- * that each change is known within milliseconds. It never gives up: after an error it asks the next
- * agent, and pauses when all have failed.
+ * A blocking query loop that watches the instances of one service, so that changes are seen within
+ * milliseconds. It retries indefinitely: after an error it fails over to the next agent, and after
+ * all agents have failed it waits with exponential backoff and jitter.
  */
 final class ServiceWatch implements Runnable, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ServiceWatch.class);
@@ -37,7 +37,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private static final Duration IMMEDIATE = Duration.ofSeconds(10);
     private static final int MOST_TOLD = 20;
 
-    /** The registry takes no longer question for them. */
+    /** The maximum number of permissions that the registry accepts in one authorization request. */
     private static final int MOST_RIGHTS = 64;
 
     private static final Pattern SELECTION =
@@ -73,10 +73,12 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private record Response(List<JsonNode> entries, List<JsonNode> unfiltered, long index) {}
 
     /**
-     * @param agents at least one; the first is asked until it fails
-     * @param wait the longest hold; an agent that is silent for wait × 17/16 and a margin counts as
-     *     failed
-     * @param changed gets the key of the service when its instances have changed
+     * Creates a watch. Call {@link #run} or {@link #queryOnce} to use it.
+     *
+     * @param agents at least one agent; each is used until it fails, starting with the first
+     * @param wait the wait time of a blocking query; the query times out after 17/16 of this time
+     *     plus one second
+     * @param onChange called with the key of each service whose instances have changed
      */
     ServiceWatch(
             List<RegistryClient> agents,
@@ -98,7 +100,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         resolver.close();
     }
 
-    /** Asks until the thread is interrupted. */
+    /** Runs blocking queries until the thread is interrupted. */
     @Override
     public void run() {
         try {
@@ -116,12 +118,12 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     }
 
     /**
-     * Asks the agents in their order until one answers.
+     * Queries the agents in order until one responds.
      *
-     * @throws IOException when none does
+     * @throws IOException if all agents fail
      */
     void once() throws IOException, InterruptedException {
-        IOException failure = new IOException("no agent to ask");
+        IOException failure = new IOException("no agents are configured");
         for (RegistryClient client : agents) {
             try {
                 ask(client);
@@ -135,10 +137,10 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     }
 
     /**
-     * Takes up an agent's answer.
+     * Sends one query and applies the response to the desired state.
      *
-     * @return its index, unsigned
-     * @throws IOException when there is none, or none that can be used
+     * @return the index of the response, unsigned
+     * @throws IOException if the request fails or the response is unusable
      */
     private long ask(RegistryClient client) throws IOException, InterruptedException {
         String path = CatalogWatches.path(service);
@@ -150,15 +152,16 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         try {
             answer = client.get(target, patience);
         } catch (SocketTimeoutException e) {
-            throw new IOException("no answer within " + GoDuration.format(patience), e);
+            throw new IOException("request timed out after " + GoDuration.format(patience), e);
         }
         if (!answer.isOk()) {
             throw new IOException("status " + answer.status() + ": " + answer.text().strip());
         }
-        // Without an index nothing would hold the next question back.
+        // Without an index, the next query would not block and this would become a busy loop.
         long reported =
                 answer.index()
-                        .orElseThrow(() -> new IOException("the answer lacks X-Consul-Index"));
+                        .orElseThrow(
+                                () -> new IOException("response has no X-Consul-Index header"));
         int bodyHash = Arrays.hashCode(answer.body());
         Parsed last = lastParsed;
         if (failures == 0
@@ -174,16 +177,18 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         List<JsonNode> unfiltered = List.of();
         String all = SELECTION.matcher(path).replaceAll("");
         if (health.members().isEmpty() && health.failing().isEmpty() && !all.equals(path)) {
-            // Distinguishes deregistered instances from those that no longer match the selectors.
+            // The unfiltered query distinguishes deregistered instances from those that no longer
+            // match the selectors.
             unfiltered = HealthResponse.entries(client.get(all, IMMEDIATE).body());
         }
         if (health.members().isEmpty()
                 && (answer.header("X-Consul-Results-Filtered-By-ACLs").isPresent()
                         || !mayReadKnown(client))) {
-            throw new IOException("the token may not read the service or its nodes");
+            throw new IOException(
+                    "the ACL token lacks read permission for the service or its nodes");
         }
         if (failures > 0) {
-            LOG.info("service={} agent={} answers again", service.key(), client.agent());
+            LOG.info("service query recovered: service={} agent={}", service.key(), client.agent());
             failures = 0;
         }
         if (service.hostnames()) {
@@ -195,10 +200,13 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         return reported;
     }
 
-    /** Whether the answer would list the instances known so far if they were still there. */
+    /**
+     * Returns whether the ACL token can read the service and the nodes of its last known instances.
+     * If it cannot, an empty response does not mean that the instances are gone.
+     */
     private boolean mayReadKnown(RegistryClient client) throws IOException, InterruptedException {
         List<Map<String, String>> rights = new ArrayList<>();
-        for (DesiredServer known : desired.known(service.key())) {
+        for (DesiredServer known : desired.lastKnownInstances(service.key())) {
             String node = known.name().replaceFirst("/.*", "");
             rights.add(Map.of("Resource", "node", "Access", "read", "Segment", node));
         }
@@ -210,7 +218,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         byte[] question = Json.write(rights.stream().distinct().limit(MOST_RIGHTS).toList());
         RegistryClient.Answer answer =
                 client.send("POST", "/v1/internal/acl/authorize", question, IMMEDIATE);
-        // Without access control the agent refuses the question.
+        // The agent responds with 401 if ACLs are disabled.
         return answer.status() == 401
                 || answer.isOk()
                         && Json.tree(answer.body())
@@ -244,7 +252,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private void publish(HealthResponse health, long reported) {
         if (health.members().isEmpty() && !empty) {
             String path = CatalogWatches.path(service);
-            LOG.warn("service={} has no healthy instance: {}", service.key(), path);
+            LOG.warn("no healthy instances: service={} query={}", service.key(), path);
         }
         empty = health.members().isEmpty();
         tellNew(health.skipped());
@@ -252,23 +260,31 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         desired.answered(service, health, reported).forEach(changed);
     }
 
-    /** Logs each skipped instance once while it is skipped, and of very many only the first. */
+    /** Logs the instances that were not skipped in the previous response, up to a limit. */
     private void tellNew(List<SkippedInstance> now) {
         Set<SkippedInstance> news = new LinkedHashSet<>(now);
         skipped.forEach(news::remove);
         for (SkippedInstance one : news.stream().limit(MOST_TOLD).toList()) {
-            LOG.warn("service={} skipped instance={}: {}", service.key(), one.name(), one.why());
+            LOG.warn(
+                    "skipped instance: service={} instance={} reason=\"{}\"",
+                    service.key(),
+                    one.name(),
+                    one.why());
         }
         if (news.size() > MOST_TOLD) {
             int more = news.size() - MOST_TOLD;
-            LOG.warn("service={} skipped {} more instances, see status", service.key(), more);
+            LOG.warn(
+                    "skipped more instances, run \"registry-haproxy status\" to list them: "
+                            + "service={} count={}",
+                    service.key(),
+                    more);
         }
     }
 
     private void advance(long reported) throws InterruptedException {
         if (Long.compareUnsigned(reported, index) < 0) {
-            // Another history (restored, or a new cluster): read everything again, and do not loop
-            // without a pause if the index keeps changing.
+            // The index went backward because the cluster was restored or replaced. Reset it to
+            // get a full response, and sleep in case this keeps happening.
             index = 0;
             pause(FIRST_PAUSE);
         } else {
@@ -279,14 +295,15 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private void failed(RegistryClient client, String why) throws InterruptedException {
         if (failures == 0) {
             LOG.warn(
-                    "service={} agent={} cannot be asked, keeping what is known: {}",
+                    "service query failed, keeping last known instances: service={} "
+                            + "agent={} error=\"{}\"",
                     service.key(),
                     client.agent(),
                     LogSanitizer.of(why));
         }
         desired.failed(service, client.agent(), LogSanitizer.of(why));
-        // An index from before a failure may be above that of a new cluster. The query would then
-        // block until its time has passed.
+        // Reset the index. If the cluster was replaced during the outage, the old index may be too
+        // high, and the next query would block for the whole wait time.
         index = 0;
         failures++;
         agent = (agent + 1) % agents.size();
@@ -297,7 +314,10 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         }
     }
 
-    /** Sleeps for half to all of {@code longest}: many companions may ask one agent. */
+    /**
+     * Sleeps for a random time between half of {@code maxDelay} and all of it, so that controllers
+     * that share an agent do not retry simultaneously.
+     */
     private static void pause(Duration longest) throws InterruptedException {
         long millis = longest.toMillis();
         Thread.sleep(ThreadLocalRandom.current().nextLong(millis / 2, millis + 1));

@@ -1,4 +1,8 @@
 package registry.haproxy.catalog;
 
-/** An instance that was left out, and why; {@code name} as in {@link DesiredServer}. */
+/**
+ * An instance that is not served because its registration is invalid or a duplicate.
+ *
+ * @param name the instance's name, as in {@link DesiredServer#name}
+ */
 public record SkippedInstance(String name, String why) {}

@@ -1,4 +1,6 @@
-/** What the registry says of the services, and which instances HAProxy shall serve. */
+/**
+ * Watches on the registry's catalog, and the desired state of HAProxy that is derived from them.
+ */
 @NullMarked
 package registry.haproxy.catalog;
 

@@ -12,14 +12,17 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Arrays;
 import registry.common.os.DurableFiles;
 
-/** The files that the companion replaces; others than its user and group can't read them. */
+/**
+ * Atomic, durable replacement of the files that the controller writes. By default, a file is
+ * readable only by its owner and group.
+ */
 public final class AtomicFile {
     private static final FileAttribute<?> RIGHTS =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-r-----"));
 
     private AtomicFile() {}
 
-    /** Replaces the file unless it has that content already. */
+    /** Replaces the file atomically and fsyncs it. Does nothing if the content is unchanged. */
     public static void write(Path target, byte[] content) throws IOException {
         write(target, content, RIGHTS);
     }
@@ -32,14 +35,16 @@ public final class AtomicFile {
             }
         } catch (IOException e) {
             throw new IOException(
-                    "can't write %s: %s".formatted(target, DurableFiles.reason(e)), e);
+                    "failed to write %s: %s".formatted(target, DurableFiles.reason(e)), e);
         }
     }
 
     /**
-     * The same for a file that HAProxy reads, maybe as another user.
+     * Replaces a file that HAProxy reads, possibly as a different user. The file is not rewritten
+     * if its content is unchanged.
      *
-     * @param like if this file exists, the new one gets its owner, group and rights
+     * @param reference if this file exists, the target gets its permissions and, where this process
+     *     is allowed to set them, its owner and group
      */
     public static void write(Path target, byte[] content, Path like) throws IOException {
         if (!Files.exists(like)) {
@@ -60,7 +65,7 @@ public final class AtomicFile {
             view.setGroup(model.group());
             view.setOwner(model.owner());
         } catch (FileSystemException e) {
-            // Only root may give a file away.
+            // Only root can change the owner of a file, so this is best effort.
         }
     }
 

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
  * with single spaces between words.
  *
  * @param inherited the lines of its {@code defaults} section
- * @param own the lines of the section itself
+ * @param declared the lines of the section itself
  */
 public record BackendSection(List<String> inherited, List<String> own) {
     public static final BackendSection EMPTY = new BackendSection(List.of(), List.of());

@@ -17,7 +17,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import registry.common.os.DurableFiles;
 
-/** A YAML or JSON document, and the mistakes in it with their lines. */
+/**
+ * A YAML or JSON configuration file and the validation errors found in it, each with its line
+ * number. Not thread-safe.
+ */
 final class ConfigDocument {
     private final Path file;
     private final String text;
@@ -35,7 +38,7 @@ final class ConfigDocument {
         try (JsonParser in = factory.createParser(text)) {
             while (in.nextToken() != null) {
                 if (in instanceof YAMLParser yaml && yaml.isCurrentAlias()) {
-                    problem(path(in.getParsingContext()), "aliases are not understood here");
+                    problem(path(in.getParsingContext()), "YAML aliases are not supported");
                 }
             }
             refuseProblems();
@@ -44,7 +47,7 @@ final class ConfigDocument {
                     .readTree(text);
         } catch (MismatchedInputException e) {
             throw new InvalidConfigException(
-                    "%s:%d: a second document, expected one"
+                    "%s:%d: found a second document; the file must contain only one"
                             .formatted(file, e.getLocation().getLineNr()));
         } catch (JsonProcessingException e) {
             String line = e.getLocation() == null ? "" : ":" + e.getLocation().getLineNr();
@@ -56,19 +59,27 @@ final class ConfigDocument {
     }
 
     /**
-     * @param path as in {@code services.web.bind[0]}
+     * Records a validation error.
+     *
+     * @param path the location of the invalid value, such as {@code services.web.bind[0]}
      */
     void problem(String path, String what) {
         problems.add(file + ":" + line(path) + ": " + (path.isEmpty() ? "" : path + ": ") + what);
     }
 
+    /**
+     * Throws an {@link InvalidConfigException} that lists the recorded errors, if there are any.
+     */
     void refuseProblems() {
         if (!problems.isEmpty()) {
             throw new InvalidConfigException(problems);
         }
     }
 
-    /** The line of the value at {@code path}, or of the innermost section that should have it. */
+    /**
+     * Returns the line number of the value at {@code path} or, if the value is missing, of its
+     * innermost enclosing section.
+     */
     private int line(String path) {
         int line = 1;
         String innermost = "";
@@ -83,7 +94,7 @@ final class ConfigDocument {
                 }
             }
         } catch (IOException e) {
-            // The text ends early, which is a problem of its own.
+            // Syntax errors are reported by read(). Use the best match found so far.
         }
         return line;
     }

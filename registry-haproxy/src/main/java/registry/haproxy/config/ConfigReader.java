@@ -32,8 +32,9 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.ControllerConfig.Subset;
 
 /**
- * Makes a {@link ControllerConfig} of an input file whose single values {@link ConfigSchema}
- * checks.
+ * The parser for the controller's configuration file. {@link ConfigSchema} validates individual
+ * values; this class derives the defaults that depend on other keys and rejects conflicting
+ * settings.
  */
 public final class ConfigReader {
     static final JsonMapper MAPPER =
@@ -44,7 +45,10 @@ public final class ConfigReader {
                     .enable(DeserializationFeature.ACCEPT_SINGLE_VALUE_AS_ARRAY)
                     .build();
 
-    /** How long the last instances are served: a century stands for ever. */
+    /**
+     * How long the last known instances are kept for each {@code on_empty} keyword. One hundred
+     * years means indefinitely.
+     */
     private static final Map<String, String> ON_EMPTY = Map.of("keep", "876000h", "drop", "0s");
 
     private final ConfigDocument input;
@@ -58,16 +62,20 @@ public final class ConfigReader {
     }
 
     /**
-     * @param place where the file will be: relative paths begin there
-     * @throws InvalidConfigException naming every mistake
+     * Reads and validates a configuration file.
+     *
+     * @param location the path at which the file will be installed; relative paths are resolved
+     *     against its directory
+     * @throws InvalidConfigException if the file is unreadable or invalid; the message has one line
+     *     for each error
      */
     public static ControllerConfig read(Path file, Path place) {
         try {
             return parse(place, Files.readString(file, StandardCharsets.UTF_8));
         } catch (NoSuchFileException e) {
-            throw new InvalidConfigException(file + ": there is no such file");
+            throw new InvalidConfigException(file + ": file not found");
         } catch (IOException e) {
-            throw new InvalidConfigException(file + ": cannot be read: " + e);
+            throw new InvalidConfigException(file + ": failed to read file: " + e);
         }
     }
 
@@ -93,7 +101,7 @@ public final class ConfigReader {
         }
     }
 
-    /** Puts in what is absent and depends on other keys. */
+    /** Fills in the defaults that depend on other keys. */
     private void deriveDefaults(ObjectNode root) {
         var haproxy = (ObjectNode) root.get("haproxy");
         haproxy.putIfAbsent(
@@ -117,7 +125,7 @@ public final class ConfigReader {
             boolean isHttp = Stream.of("path", "method", "host", "expect").anyMatch(check::has);
             check.putIfAbsent("type", TextNode.valueOf(isHttp ? "http" : "tcp"));
             check.putIfAbsent("method", TextNode.valueOf("GET"));
-            // The user named no path to check: any answer but a server error shows that the
+            // If no path is configured, any response other than a server error shows that the
             // instance is alive.
             check.putIfAbsent(
                     "expect", TextNode.valueOf(check.has("path") ? "200-399" : "200-499"));
@@ -139,10 +147,11 @@ public final class ConfigReader {
     }
 
     /**
-     * The service, and what stands by for it. The instances of another datacenter have a backend of
-     * their own, and no entrance.
+     * Returns the service and, if its {@code backup} names a datacenter, a copy that serves the
+     * instances of that datacenter. The copy has a backend but no frontend or routes.
      *
-     * @param keys of the services that {@code backup} may name
+     * @param keys the keys of the configured services; any other {@code backup} value is a
+     *     datacenter
      */
     private static ArrayNode withStandby(ObjectNode service, Set<String> keys) {
         ArrayNode both = MAPPER.createArrayNode().add(service);
@@ -158,7 +167,11 @@ public final class ConfigReader {
         return both;
     }
 
-    /** The same, from a service with its defaults to the records. */
+    /**
+     * Converts the JSON form of a service, which must include its defaults. If the service's {@code
+     * backup} is not one of {@code keys}, it names a datacenter, and the result has a second
+     * element for that datacenter.
+     */
     public static List<ServiceConfig> services(ObjectNode service, Set<String> keys) {
         return List.of(MAPPER.convertValue(withStandby(service, keys), ServiceConfig[].class));
     }
@@ -174,11 +187,14 @@ public final class ConfigReader {
             ConfigTemplate template = ConfigTemplate.of(file, text.replace("\r\n", "\n"));
             haproxy.putObject("template").put("text", template.text());
         } catch (IOException e) {
-            input.problem("haproxy.template", "cannot be read: " + DurableFiles.reason(e));
+            input.problem("haproxy.template", "failed to read template: " + DurableFiles.reason(e));
         }
     }
 
-    /** Sections that know the keys they had. */
+    /**
+     * Converts a mapping of sections to a list, and stores each section's name in its {@code key}
+     * field.
+     */
     private static ArrayNode listed(JsonNode sections) {
         ArrayNode list = MAPPER.createArrayNode();
         sections.properties()
@@ -187,11 +203,14 @@ public final class ConfigReader {
         return list;
     }
 
-    /** Refuses what would be no mistake to HAProxy, but never be reached. */
+    /**
+     * Reports settings that conflict with each other or refer to something undefined, including
+     * those that HAProxy would accept but never use.
+     */
     private void refuseConflicts(ControllerConfig config) {
         AgentsTls tls = config.agentsTls();
         if (tls != null && tls.key() != null && tls.certificate() == null) {
-            input.problem("agents_tls.key", "it needs a certificate");
+            input.problem("agents_tls.key", "requires agents_tls.certificate");
         }
         Map<String, String> owners = new HashMap<>();
         Set<String> entrances = new HashSet<>();
@@ -200,7 +219,8 @@ public final class ConfigReader {
             own(owners, "frontends." + frontend.key(), "bind", frontend.bind());
             if (frontend.bind().isEmpty() && config.haproxy().template() == null) {
                 input.problem(
-                        "frontends." + frontend.key() + ".bind", "missing: where HAProxy listens");
+                        "frontends." + frontend.key() + ".bind",
+                        "missing: set the address that HAProxy listens on");
             }
         }
         Set<String> standbys = new HashSet<>();
@@ -210,7 +230,8 @@ public final class ConfigReader {
             if (services.put(service.key(), service) != null) {
                 input.problem(
                         "services." + service.key(),
-                        "has the name of a backup: another name is needed");
+                        "this name is already used by the backend for a backup datacenter; "
+                                + "rename the service");
             }
         }
         for (ServiceConfig service : config.services()) {
@@ -220,10 +241,14 @@ public final class ConfigReader {
                 behind = services.get(behind.standby());
             }
             if (behind != null) {
-                input.problem(path + ".backup", "leads into a circle with " + behind.key());
+                input.problem(
+                        path + ".backup",
+                        "backup services form a cycle that includes " + behind.key());
             }
             if (!service.bind().isEmpty() && entrances.contains(service.key())) {
-                input.problem(path, "has a bind, and the name of a frontend: one has to go");
+                input.problem(
+                        path,
+                        "a service with bind cannot have the same name as a frontend; rename one of them");
             }
             own(owners, path, "bind", service.bind());
             validateSplit(path, service.split());
@@ -235,7 +260,8 @@ public final class ConfigReader {
                     && config.haproxy().template() == null) {
                 input.problem(
                         path + ".bind",
-                        "missing: where HAProxy listens for this service, as in \"127.0.0.1:9000\"; or a route");
+                        "missing: set the address that HAProxy listens on for this service, "
+                                + "such as \"127.0.0.1:9000\", or add a route");
             }
         }
         for (FrontendConfig frontend : config.frontends()) {
@@ -252,14 +278,19 @@ public final class ConfigReader {
             String path = "publish[" + at + "]";
             String frontend = rule.get("frontend").textValue();
             if (!entrances.contains(frontend)) {
-                input.problem(path + ".frontend", "\"" + frontend + "\" is not under frontends");
+                input.problem(
+                        path + ".frontend", "\"" + frontend + "\" is not defined under frontends");
             }
             validateSplit(
                     path,
                     List.of(
                             MAPPER.convertValue(
                                     rule.deepCopy().withArray("split"), Subset[].class)));
-            own(owners, path, "tag for " + frontend, List.of(rule.get("tag").textValue()));
+            own(
+                    owners,
+                    path,
+                    "in frontend " + frontend + ", tag",
+                    List.of(rule.get("tag").textValue()));
         }
         if (config.haproxy().template() != null) {
             Set<String> lost = config.haproxy().template().places().keySet();
@@ -267,7 +298,7 @@ public final class ConfigReader {
             lost.forEach(key ->
                     input.problem(
                             "services." + LogSanitizer.of(key),
-                            "the template names this service, and there is none"));
+                            "the template refers to this service, but it is not defined"));
         }
     }
 
@@ -299,7 +330,7 @@ public final class ConfigReader {
             String owner = owners.putIfAbsent(what + thing, path);
             if (owner != null && !owner.equals(path)) {
                 input.problem(
-                        path, "%s \"%s\" is that of %s already".formatted(what, thing, owner));
+                        path, "%s \"%s\" is already used by %s".formatted(what, thing, owner));
             }
         }
     }
@@ -311,13 +342,13 @@ public final class ConfigReader {
             Set<String> entrances,
             Map<String, String> owners) {
         if (service.mode() != Mode.HTTP) {
-            input.problem(path + ".route", "only a service with mode http has one");
+            input.problem(path + ".route", "routes require \"mode: http\"");
         }
         if (!entrances.contains(route.frontend())) {
             input.problem(
                     path + ".route.frontend",
-                    "\"" + route.frontend() + "\" is not under frontends");
+                    "\"" + route.frontend() + "\" is not defined under frontends");
         }
-        own(owners, path, "route of " + route.frontend(), route.keys());
+        own(owners, path, "in frontend " + route.frontend() + ", route", route.keys());
     }
 }

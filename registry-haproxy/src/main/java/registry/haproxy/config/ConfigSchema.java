@@ -17,13 +17,16 @@ import registry.api.json.GoDuration;
 import registry.api.json.Json;
 
 /**
- * The keys of the input, with the form and the default of each: {@code
- * registry-haproxy.schema.json}, which editors use too. Beside the words of JSON Schema that occur
- * there, {@code title} says what a message expects, {@code minDuration} bounds a duration, and the
- * format {@code path} is counted from the input file.
+ * The validator for {@code registry-haproxy.schema.json}, which defines the type and default of
+ * each configuration key and is also used by editors.
+ *
+ * <p>Only the JSON Schema keywords that occur in that file are supported, with three extensions:
+ * {@code title} describes the expected value in error messages, {@code minDuration} is the lower
+ * bound of a duration, and a value with the format {@code path} is resolved against the directory
+ * of the configuration file.
  */
 public final class ConfigSchema {
-    // HAProxy counts milliseconds in 31 bits.
+    // HAProxy stores timeouts as 31-bit millisecond values, which hold a little over 24 days.
     private static final Duration LONGEST = Duration.ofHours(576);
     private static final JsonNode ROOT = Json.tree(text().getBytes(StandardCharsets.UTF_8));
 
@@ -31,7 +34,9 @@ public final class ConfigSchema {
     private final Path folder;
 
     /**
-     * @param folder where relative paths begin
+     * Creates a validator that reports errors to {@code source}.
+     *
+     * @param directory the directory against which relative paths are resolved
      */
     ConfigSchema(ConfigDocument input, Path folder) {
         this.input = input;
@@ -47,7 +52,10 @@ public final class ConfigSchema {
         }
     }
 
-    /** The document with its defaults; what is wrong in it is told to the input. */
+    /**
+     * Validates the document, fills in its defaults in place, and returns it. Errors are recorded
+     * in the {@link ConfigDocument}.
+     */
     JsonNode complete(JsonNode document) {
         return complete("", document, ROOT);
     }
@@ -82,7 +90,7 @@ public final class ConfigSchema {
             } else {
                 var names = new TreeSet<String>();
                 known.fieldNames().forEachRemaining(names::add);
-                input.problem(at, "unknown key, known are " + String.join(", ", names));
+                input.problem(at, "unknown key; valid keys are " + String.join(", ", names));
             }
         }
     }
@@ -105,7 +113,10 @@ public final class ConfigSchema {
         }
     }
 
-    /** References resolved; of several forms the one that the value has, else the first. */
+    /**
+     * Returns the schema with {@code $ref} resolved. For {@code oneOf}, returns the first
+     * alternative that matches the value, or the first alternative if none matches.
+     */
     private static JsonNode rules(JsonNode schema, JsonNode value) {
         if (schema.has("$ref")) {
             ObjectNode rules = ROOT.at(schema.get("$ref").textValue().substring(1)).deepCopy();
@@ -129,7 +140,7 @@ public final class ConfigSchema {
         return forms.isEmpty() ? schema : rules(forms.get(0), value);
     }
 
-    /** Whether the value itself is right, whatever is in it. */
+    /** Returns whether the value matches the schema, without validating its fields or elements. */
     private static boolean fits(JsonNode value, JsonNode rules) {
         if (rules.has("enum")) {
             return rules.get("enum").valueStream().anyMatch(value::equals);

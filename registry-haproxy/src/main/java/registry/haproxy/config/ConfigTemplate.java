@@ -14,12 +14,13 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A complete haproxy.cfg written by the user, into which the companion inserts what only it knows.
- * A line that contains only {@code @global}, {@code @defaults}, {@code @frontends}, {@code @backend
- * KEY} or {@code @servers KEY} is replaced by lines. Without {@code @global} its lines are at the
- * end of the last global section.
+ * A user-written {@code haproxy.cfg} into which the controller inserts generated lines. A line that
+ * contains only {@code @global}, {@code @defaults}, {@code @frontends}, {@code @backend KEY} or
+ * {@code @servers KEY} is a directive and is replaced by those lines. If there is no
+ * {@code @global} directive, one is added at the end of the last global section.
  *
- * @param text has neither control characters nor unknown directives
+ * @param text the template, without unknown directives or control characters other than tabs and
+ *     newlines
  */
 public record ConfigTemplate(String text) {
     private static final Pattern DIRECTIVE =
@@ -33,13 +34,16 @@ public record ConfigTemplate(String text) {
     private static final Pattern DEFAULTS_HEADER =
             Pattern.compile("(?m)^[ \\t]*defaults([ \\t].*)?\\n");
 
-    /** Writes the lines that stand for a directive. */
+    /** A source of the lines that replace a directive. */
     public interface Lines {
         String of(String word, @Nullable String key);
     }
 
     /**
-     * @throws InvalidConfigException with file and line, when a value cannot be put in
+     * Parses and validates a template.
+     *
+     * @throws InvalidConfigException if the template is invalid; each error includes the file name
+     *     and line number
      */
     static ConfigTemplate of(String file, String text) {
         List<String> problems = new ArrayList<>();
@@ -51,7 +55,7 @@ public record ConfigTemplate(String text) {
             number++;
             String where = file + ":" + number + ": ";
             if (line.chars().anyMatch(c -> c < ' ' && c != '\t' || c == 127)) {
-                problems.add(where + "a control character");
+                problems.add(where + "control characters are not allowed");
                 continue;
             }
             Matcher directive = DIRECTIVE.matcher(line);
@@ -65,12 +69,15 @@ public record ConfigTemplate(String text) {
             }
             String name = sections.get(number - 1).replaceFirst(".* ", "");
             if (line.matches("\\s*server\\s+srv\\d+\\s.*") && text.contains("@servers " + name)) {
-                problems.add(where + "@servers makes servers with such names: choose another");
+                problems.add(
+                        where
+                                + "server names of the form srvN are reserved for @servers; rename this server");
             }
             if (!line.strip().startsWith("#") && line.contains("{{")) {
                 problems.add(
                         where
-                                + "{{ is of another program: @servers KEY stands for a service's servers, and \"${NAME}\" for a variable of HAProxy");
+                                + "\"{{\" template syntax is not supported; use @servers KEY for the "
+                                + "servers of a service, and \"${NAME}\" for an environment variable");
             }
             lines.add(line);
         }
@@ -84,7 +91,10 @@ public record ConfigTemplate(String text) {
         return new ConfigTemplate(String.join("\n", lines));
     }
 
-    /** For each line the section that it is in, as in {@code listen web}. */
+    /**
+     * Returns, for each line, the header of the section that contains it, such as {@code listen
+     * web}.
+     */
     private static List<String> sections(String text) {
         List<String> sections = new ArrayList<>();
         String section = "";
@@ -98,7 +108,11 @@ public record ConfigTemplate(String text) {
         return sections;
     }
 
-    /** What holds for each backend of a configuration: its defaults, and its section. */
+    /**
+     * Returns the text that applies to each {@code backend} and {@code listen} section of an
+     * HAProxy configuration, by name: the inherited {@code defaults} followed by the section
+     * itself.
+     */
     public static Map<String, String> settings(String text) {
         Map<String, String> settings = new HashMap<>();
         Map<String, String> named = new HashMap<>();
@@ -125,14 +139,14 @@ public record ConfigTemplate(String text) {
     private static @Nullable String problem(String word, @Nullable String key, String section) {
         return switch (word) {
             case "global", "defaults", "frontends" ->
-                    key == null ? null : "@" + word + " takes no key";
+                    key == null ? null : "@" + word + " does not take an argument";
             case "backend", "servers" -> {
                 if (key == null) {
-                    yield "@" + word + " needs the key of a service";
+                    yield "@" + word + " requires the key of a service";
                 }
                 yield word.equals("backend") || section.endsWith(" " + key)
                         ? null
-                        : "@servers %s is in \"%s\", and the service's key has to be that name"
+                        : "@servers %s is in section \"%s\", but the section name must match the service key"
                                 .formatted(LogSanitizer.of(key), section);
             }
             default ->
@@ -142,7 +156,10 @@ public record ConfigTemplate(String text) {
         };
     }
 
-    /** The same with a backend at the end for each of the services that has no place in it. */
+    /**
+     * Returns a template with {@code @frontends} appended if it is missing, and with
+     * {@code @backend} appended for each service that has no directive yet.
+     */
     public ConfigTemplate with(Collection<String> services) {
         Set<String> placed = places().keySet();
         var more = new StringBuilder(text);
@@ -198,7 +215,8 @@ public record ConfigTemplate(String text) {
     }
 
     /**
-     * The directive of each service that it has a place for: {@code backend} or {@code servers}.
+     * Returns the directive, {@code backend} or {@code servers}, of each service in the template,
+     * by service key.
      */
     public Map<String, String> places() {
         Map<String, String> places = new TreeMap<>();
@@ -210,7 +228,7 @@ public record ConfigTemplate(String text) {
         return places;
     }
 
-    /** The lines of its global sections. */
+    /** Returns the lines of all global sections. */
     public List<String> global() {
         List<String> lines = List.of(text.split("\n", -1));
         List<String> sections = sections(text);

@@ -18,12 +18,14 @@ import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 
 /**
- * The input, checked. Its records have the keys of the file, which {@code
- * registry-haproxy.schema.json} describes; null is one that is absent and has no default.
+ * The validated configuration of the controller. The components of this record and its nested
+ * records correspond to the keys in {@code registry-haproxy.schema.json}. A component is null if
+ * its key is absent and has no default.
  *
- * @param file its name
- * @param publish each rule as in the input, with its defaults
- * @param unpublishedServices services that can't be published, and why
+ * @param file the name of the configuration file, without its directory
+ * @param publish the publish rules in JSON form, with defaults applied
+ * @param unpublishedServices the services that match a publish rule but cannot be published, each
+ *     as {@code name: reason}
  */
 public record ControllerConfig(
         String file,
@@ -46,7 +48,7 @@ public record ControllerConfig(
                         .toList();
     }
 
-    /** The same with another data folder and other services. */
+    /** Returns a copy with a different data directory and different services. */
     public ControllerConfig with(Path folder, List<ServiceConfig> others, List<String> without) {
         return new ControllerConfig(
                 file,
@@ -63,12 +65,12 @@ public record ControllerConfig(
                 List.copyOf(without));
     }
 
-    /** Where the routes of the frontend {@code key} stand, for HAProxy to read at its start. */
+    /** Returns the path of the map file from which HAProxy loads the routes of a frontend. */
     public Path mapFile(String key) {
         return dataDir.resolve("routes-" + key + ".map");
     }
 
-    /** TLS towards the agents. */
+    /** Returns the TLS settings for connections to the agents. */
     public ClientTls clientTls() {
         return agentsTls == null ? ClientTls.DEFAULT : agentsTls.client();
     }
@@ -119,11 +121,14 @@ public record ControllerConfig(
             @JsonProperty("default") @Nullable String defaultService,
             List<String> frontend) {}
 
-    /** Which requests of a shared frontend a service takes: any of the hosts and of the paths. */
+    /**
+     * The requests of a shared frontend that go to a service: those that match any of the hosts and
+     * any of the path prefixes.
+     */
     public record Route(String frontend, List<String> hosts, List<String> paths) {
         /**
-         * Hosts and paths as the frontend's map has them: with a slash at the end, so that the
-         * longest prefix found is one of whole segments.
+         * Returns the map file key of each combination of host and path. Keys end in a slash, so
+         * that a prefix matches only whole path segments.
          */
         public List<String> keys() {
             List<String> keys = new ArrayList<>();
@@ -137,19 +142,22 @@ public record ControllerConfig(
         }
     }
 
-    /** TLS towards the clients. */
+    /** The TLS settings for connections from clients. */
     public record BindTls(
             Path certificate, @Nullable Path clientCa, @Nullable String alpn, String options) {}
 
-    /** TLS towards the instances. */
+    /** The TLS settings for connections to service instances. */
     public record ServerTls(
             String verify, String ca, @Nullable String name, @Nullable Path certificate) {}
 
     /**
-     * @param standby the key of the service that {@code backup} stands for; {@link ConfigReader}
-     *     adds one for a datacenter
-     * @param slots 0 chooses by the number of instances
-     * @param onEmpty how long the last known instances are served when all are gone
+     * The settings of one service and its HAProxy backend.
+     *
+     * @param standby the key of the service that {@code backup} refers to; if {@code backup} names
+     *     a datacenter, {@link ConfigReader} generates that service
+     * @param slots the minimum number of server slots, or 0 to derive it from the number of
+     *     instances
+     * @param onEmpty how long the last known instances are kept when no instance is healthy
      * @param removed whether the service is no longer configured and its backend is only draining
      */
     public record ServiceConfig(

@@ -59,7 +59,9 @@ final class IneffectiveSettings {
     }
 
     /**
-     * @param given the file without defaults; it must conform to the schema
+     * Creates a checker that reports errors to {@code document}.
+     *
+     * @param original the file without defaults; it must conform to the schema
      */
     IneffectiveSettings(ConfigDocument input, JsonNode given, ControllerConfig config) {
         this.input = input;
@@ -134,6 +136,8 @@ final class IneffectiveSettings {
     }
 
     /**
+     * Checks the backend settings of a service or a publish rule.
+     *
      * @param key the key of the service, or empty for a {@code publish} rule
      */
     private void checkBackend(Section service, String key) {
@@ -177,7 +181,7 @@ final class IneffectiveSettings {
 
     private void checkInstances(Section service) {
         if (service.text("servers").equals("dynamic")) {
-            reject(service, "\"servers: dynamic\" prepares no slots", "slots");
+            reject(service, "\"servers: dynamic\" does not use slots", "slots");
         }
         if (service.has("port")) {
             reject(service, "port sets the port of all instances", "port_from_meta");
@@ -220,12 +224,12 @@ final class IneffectiveSettings {
     private void checkHealthCheck(Section check) {
         String type = check.text("type");
         if (type.equals("tcp") || type.equals("none")) {
-            reject(check, "the check has the type " + type, HTTP_CHECK_KEYS);
+            reject(check, "the check type is " + type, HTTP_CHECK_KEYS);
         }
         if (type.equals("none")) {
             reject(
                     check,
-                    "the check has the type none",
+                    "the check type is none",
                     "interval",
                     "fast_interval",
                     "timeout",
@@ -250,11 +254,12 @@ final class IneffectiveSettings {
         if (service.text("datacenter").equals("any")) {
             input.problem(
                     service.child("datacenter").path(),
-                    "expected the name of a datacenter, because with \"any\" two HAProxys may choose different writers");
+                    "expected the name of a datacenter, because with \"any\" two HAProxy "
+                            + "instances may choose different writers");
         }
     }
 
-    /** Reports each of the keys that the section has. */
+    /** Reports each of the given keys that is set in the section as having no effect. */
     private void reject(Section section, String why, String... keys) {
         for (String key : keys) {
             if (section.has(key)) {

@@ -2,7 +2,10 @@ package registry.haproxy.config;
 
 import java.util.List;
 
-/** The input file is wrong; the message has one line for each mistake, with file, line and path. */
+/**
+ * An exception for an unreadable or invalid configuration. The message has one line for each error,
+ * with the file name, line number and key path where they are known.
+ */
 public final class InvalidConfigException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

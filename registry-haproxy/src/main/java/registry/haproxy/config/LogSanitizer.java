@@ -1,13 +1,14 @@
 package registry.haproxy.config;
 
-/** Foreign text made fit for a log line or a terminal. */
+/** Escaping of untrusted text for log messages and terminal output. */
 public final class LogSanitizer {
     private static final int MAX = 80;
 
     private LogSanitizer() {}
 
     /**
-     * {@code text} with everything but printable ASCII escaped as in Java, cut after 80 characters.
+     * Returns the text truncated to 80 characters, with backslashes and everything other than
+     * printable ASCII written as Java escapes. Truncated text is followed by its original length.
      */
     public static String of(String text) {
         var out = new StringBuilder();

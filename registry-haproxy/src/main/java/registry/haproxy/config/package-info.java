@@ -1,4 +1,4 @@
-/** The input file, checked, and the template of HAProxy's configuration. */
+/** Parsing and validation of the controller's configuration file and of HAProxy templates. */
 @NullMarked
 package registry.haproxy.config;
 

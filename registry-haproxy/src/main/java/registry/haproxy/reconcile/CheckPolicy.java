@@ -43,7 +43,10 @@ record CheckPolicy(
     enum Admission {
         IMMEDIATE,
         AFTER_CHECK,
-        /** After the check, or immediately if the backend has no other usable server. */
+        /**
+         * Admission after the check passes, or immediately if the backend has no other usable
+         * server.
+         */
         AFTER_CHECK_UNLESS_ALONE;
 
         boolean waitsForCheck(boolean hasUsableServer) {
@@ -116,7 +119,10 @@ record CheckPolicy(
                 + option("rise", rise, RISE, userOptions);
     }
 
-    /** Users who set {@code inter} themselves get HAProxy's defaults for the other options. */
+    /**
+     * Formats one server option. If the user's own options set it or set {@code inter}, no default
+     * is added, so that the user's or HAProxy's value applies.
+     */
     private static String option(
             String name, @Nullable Object configured, Object defaultValue, String userOptions) {
         if (configured == null && hasOption(userOptions, "(inter|" + name + ")")) {

@@ -29,7 +29,17 @@ import registry.haproxy.config.LogSanitizer;
 import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.WorkerApi;
 
-/** The haproxy.cfg on disk, the one before it, and the one that was there before the companion. */
+/**
+ * The {@code haproxy.cfg} on disk, its validation with {@code haproxy -c}, and its backups:
+ *
+ * <ul>
+ *   <li>{@code .orig} is the user's file from before the controller first replaced it.
+ *   <li>{@code .good} is the last file that HAProxy loaded, which is restored if a reload fails.
+ *   <li>{@code .edited} is the last manually edited file that the controller overwrote.
+ * </ul>
+ *
+ * <p>Not thread-safe.
+ */
 public final class ConfigFile {
     private static final Logger LOG = LoggerFactory.getLogger(ConfigFile.class);
     private static final long VALIDATION_SECONDS = 20;
@@ -54,9 +64,9 @@ public final class ConfigFile {
         return path.resolveSibling(path.getFileName() + suffix);
     }
 
-    /** Empty when there is no file. */
+    /** Returns the contents of the file, or an empty string if it does not exist. */
     String text() throws IOException {
-        // Others may have written it in another character set.
+        // Decode leniently, because a file that the user wrote may not be UTF-8.
         return Files.exists(path)
                 ? new String(Files.readAllBytes(path), StandardCharsets.UTF_8)
                 : "";
@@ -66,7 +76,7 @@ public final class ConfigFile {
         AtomicFile.write(copy, Files.readAllBytes(path), path);
     }
 
-    /** The version of the structure in the file; 0 for none. */
+    /** Returns the configuration version recorded in the file, or 0 if there is none. */
     long version() throws IOException {
         Matcher version = VERSION.matcher(text());
         return version.find() ? Long.parseLong(version.group(1)) : 0;
@@ -76,7 +86,7 @@ public final class ConfigFile {
         if (written != null && Files.exists(path) && !text().equals(written)) {
             keepAs(beside(".edited"));
             LOG.warn(
-                    "{} was changed by somebody else and is written again; with these changes it is kept as {}",
+                    "overwriting manual changes to HAProxy configuration: path={} backup={}",
                     path,
                     beside(".edited"));
         }
@@ -84,14 +94,18 @@ public final class ConfigFile {
         written = text;
     }
 
-    /** What {@code haproxy -c} has against {@code text}; null when nothing. */
+    /**
+     * Validates {@code text} with {@code haproxy -c}. Returns the error, or null if there is none.
+     */
     @Nullable String validate(String text) throws IOException {
         return validate(text, beside(".check"));
     }
 
     /**
-     * What {@code haproxy -c} has against a configuration made from {@code config}; null when
-     * nothing. Changes nothing that is in use.
+     * Renders {@code config} in a temporary directory and validates it with {@code haproxy -c},
+     * without changing any file that is in use. Blocks until HAProxy exits.
+     *
+     * @return the error, or null if the configuration is valid or HAProxy cannot be run
      */
     public static @Nullable String refusal(ControllerConfig config) throws IOException {
         Map<String, List<Optional<DesiredServer>>> empty = new HashMap<>();
@@ -101,7 +115,7 @@ public final class ConfigFile {
             ControllerConfig trial = config.with(folder, config.services(), List.of());
             var renderer = new ConfigRenderer(trial);
             renderer.routes().save(config.haproxy().config());
-            // A frontend in a template names the file of its routes itself.
+            // A frontend in a template contains the literal path of its route map.
             String text =
                     renderer.render(1, empty)
                             .replace(config.dataDir() + "/routes-", folder + "/routes-");
@@ -115,9 +129,10 @@ public final class ConfigFile {
     }
 
     /**
-     * The same by way of another file.
+     * Writes {@code text} to a temporary file and validates it with {@code haproxy -c}.
      *
-     * @param candidate is deleted at the end
+     * @param candidate the path of the temporary file, which is deleted afterward
+     * @return the error, or null if the configuration is valid or HAProxy cannot be run
      */
     @Nullable String validate(String text, Path candidate) throws IOException {
         AtomicFile.write(candidate, text, path);
@@ -131,26 +146,30 @@ public final class ConfigFile {
                 addVariables(command.environment());
                 check = command.start();
             } catch (IOException e) {
-                // HAProxy runs in another container, maybe: its master tells whether it loads.
-                LOG.warn("the configuration is not validated: {} (haproxy.binary)", e.getMessage());
+                // HAProxy may be in another container. Its master will report errors when it
+                // reloads.
+                LOG.warn(
+                        "skipping configuration validation, check haproxy.binary: error=\"{}\"",
+                        e.getMessage());
                 return null;
             }
             String output =
                     new String(check.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
             if (!check.waitFor(VALIDATION_SECONDS, TimeUnit.SECONDS)) {
                 check.destroyForcibly();
-                return "haproxy -c does not end";
+                return "haproxy -c timed out";
             }
             List<String> lines = text.lines().toList();
             if (check.exitValue() == 0) {
                 messages("[WARNING]", output, candidate, lines)
-                        .forEach(warning -> LOG.warn("haproxy -c: {}", warning));
+                        .forEach(warning ->
+                                LOG.warn("haproxy -c reported a warning: warning=\"{}\"", warning));
                 return null;
             }
             return HaproxyVersion.ofProgram(haproxy.binary())
                     .filter(version -> version.compareTo(HaproxyVersion.OLDEST) < 0)
                     .map(version ->
-                            "%s is HAProxy %s, and %s or newer is needed"
+                            "%s is HAProxy %s, but %s or later is required"
                                     .formatted(haproxy.binary(), version, HaproxyVersion.OLDEST))
                     .orElseGet(() -> "haproxy -c: " + alerts(output, candidate, lines));
         } catch (InterruptedException e) {
@@ -161,7 +180,7 @@ public final class ConfigFile {
         }
     }
 
-    /** The text of all other files that HAProxy reads. */
+    /** Returns the concatenated contents of the other configuration files that HAProxy loads. */
     static String others(HaproxyConfig haproxy) {
         var text = new StringBuilder();
         try {
@@ -171,12 +190,17 @@ public final class ConfigFile {
                 }
             }
         } catch (IOException e) {
-            LOG.warn("{}", DurableFiles.explain(e));
+            LOG.warn(
+                    "failed to read HAProxy configuration files: error=\"{}\"",
+                    DurableFiles.explain(e));
         }
         return text.toString();
     }
 
-    /** With all other files that HAProxy reads: one may name what another has. */
+    /**
+     * Returns the validation command. It includes all files that HAProxy loads, because they can
+     * refer to each other.
+     */
     private List<String> command(Path candidate) throws IOException {
         List<String> command = new ArrayList<>(List.of(haproxy.binary(), "-W", "-c"));
         for (Path part : parts()) {
@@ -213,14 +237,18 @@ public final class ConfigFile {
             String level, String output, Path candidate, List<String> text) {
         return output.lines()
                 .filter(line -> line.startsWith(level))
-                // The state file is there from the first reload on.
+                // The state file exists after the first reload, so warnings about it are
+                // irrelevant.
                 .filter(line -> !line.matches(".*( found in configuration| server state file ).*"))
-                // Loading the saved state logs each server that is not simply up.
+                // Loading the saved state logs a message for each server that is not up.
                 .filter(line -> !line.matches(".* Server \\S+/\\S+ (is|remains|enters) .*"))
                 .map(line -> explain(line, candidate, text));
     }
 
-    /** A running HAProxy tells its variables, which its unit may have from elsewhere. */
+    /**
+     * Adds the environment variables of the running HAProxy. The configuration may use variables
+     * that are set only in HAProxy's systemd unit.
+     */
     private void addVariables(Map<String, String> environment) {
         try (var session = WorkerApi.of(haproxy.socket(), haproxy.masterSocket()).connect()) {
             session.send("show env")
@@ -229,11 +257,14 @@ public final class ConfigFile {
                     .map(line -> line.split("=", 2))
                     .forEach(variable -> environment.put(variable[0], variable[1]));
         } catch (IOException e) {
-            LOG.debug("HAProxy does not run: {}", e.toString());
+            LOG.debug("failed to read environment of running HAProxy: error=\"{}\"", e.toString());
         }
     }
 
-    /** Puts the line in question in the place of its number, since {@code candidate} is gone. */
+    /**
+     * Replaces the file name and line number in an HAProxy message with the line itself, because
+     * {@code candidate} is deleted after validation.
+     */
     private static String explain(String alert, Path candidate, List<String> text) {
         String what = PREFIX.matcher(alert).replaceFirst("");
         String file = "[" + candidate + ":";
@@ -245,7 +276,7 @@ public final class ConfigFile {
         return LogSanitizer.quoted(text.get(number - 1).strip()) + what.substring(end + 1);
     }
 
-    /** Keeps what HAProxy has loaded, before another text is written. */
+    /** Backs up the current file before it is replaced by one that HAProxy has not loaded yet. */
     void keepGood() throws IOException {
         String present = text();
         if (present.isEmpty()) {
@@ -254,12 +285,12 @@ public final class ConfigFile {
         Path original = beside(".orig");
         if (!present.startsWith(ConfigRenderer.MARK) && !Files.exists(original)) {
             keepAs(original);
-            LOG.info("{} was not ours, it is kept as {}", path, original);
+            LOG.info("saved original HAProxy configuration: path={} backup={}", path, original);
         }
         keepAs(beside(".good"));
     }
 
-    /** A start of HAProxy must not meet the file that it could not load. */
+    /** Restores the backup after a failed reload, so that HAProxy can still be restarted. */
     void restoreGood() throws IOException {
         if (Files.exists(beside(".good"))) {
             Files.move(beside(".good"), path, StandardCopyOption.ATOMIC_MOVE);

@@ -32,24 +32,28 @@ import registry.haproxy.runtime.AdminSocket;
 import registry.haproxy.runtime.HaproxyVersion;
 
 /**
- * Writes the complete haproxy.cfg. The servers in it are the present members, in the slots they
- * have in the running process, so that a restart of HAProxy alone is right from its first request.
+ * The generator of the complete {@code haproxy.cfg}. The file lists the current instances in the
+ * slots that they have in the running process, so that HAProxy routes correctly from its first
+ * request even if it restarts without the controller. Not thread-safe.
  */
 public final class ConfigRenderer {
-    /** How a file of ours begins. */
+    /** The start of every generated file. */
     static final String MARK = "# Written by registry-haproxy";
 
     /** The weight of a server with an agent check, of which the agent reports a percentage. */
     static final int AGENT_WEIGHT = 100;
 
-    /** Answers what no route matches, after all rules of the user. */
+    /**
+     * The backend that responds with 404 to requests that match no route and none of the user's
+     * rules.
+     */
     private static final String NO_ROUTE = "no-route:";
 
     private static final Pattern FIRST = Pattern.compile("(?m)^\\s*balance\\s+first\\b");
 
     private static final Pattern CHOICE = Pattern.compile("\\s*(use|default)_backend\\s.*");
 
-    /** The order of the file where the user gives none. */
+    /** The template that is used if none is configured. */
     private static final ConfigTemplate WHOLE =
             new ConfigTemplate("\nglobal\n@global\n\ndefaults\n@defaults\n@frontends");
 
@@ -62,10 +66,10 @@ public final class ConfigRenderer {
     private final boolean ownStateFile;
     private final boolean forbidsWarnings;
 
-    /** What HAProxy reads beside our file. */
+    /** The contents of the other configuration files that HAProxy loads. */
     private final String others;
 
-    /** All global lines but our own. */
+    /** The user's global directives from all sources, without comments. */
     private final List<String> global;
 
     private Map<String, String> settings = Map.of();
@@ -77,16 +81,17 @@ public final class ConfigRenderer {
     private Map<String, Integer> versionOf = Map.of();
     private long version;
 
-    /** Writes for the HAProxy that is installed here. */
+    /**
+     * Creates a renderer for the installed HAProxy, or for the oldest supported version if {@code
+     * haproxy -v} cannot be run.
+     */
     public ConfigRenderer(ControllerConfig config) {
         this(
                 config,
                 HaproxyVersion.ofProgram(config.haproxy().binary()).orElse(HaproxyVersion.OLDEST));
     }
 
-    /**
-     * @param haproxyVersion of the HAProxy that will read the file
-     */
+    /** Creates a renderer for a specific HAProxy version. */
     ConfigRenderer(ControllerConfig config, Version haproxyVersion) {
         this.config = config;
         this.haproxyVersion = haproxyVersion;
@@ -109,7 +114,8 @@ public final class ConfigRenderer {
                         .toList();
         this.ownStateFile = isGiven("server-state-file");
         this.forbidsWarnings = isGiven("zero-warning");
-        // The first rendering lacks the lines that depend on the sections, which are read from it.
+        // Health checks and request forwarding depend on the backend sections, so render once
+        // without them and parse the result.
         String userText = text();
         this.settings = ConfigTemplate.settings(userText);
         services.forEach((key, service) -> {
@@ -120,7 +126,7 @@ public final class ConfigRenderer {
         this.forwarding = new RequestForwarding(sections.values(), userText);
     }
 
-    /** All that HAProxy reads, but for the servers. */
+    /** Returns the configuration from all files that HAProxy loads, without the instances. */
     String text() {
         return others + render(0, Map.of());
     }
@@ -137,7 +143,7 @@ public final class ConfigRenderer {
         return FIRST.matcher(settings.getOrDefault(service.key(), "")).find();
     }
 
-    /** Whether connections end as soon as their server is down. */
+    /** Returns whether HAProxy closes a server's connections as soon as it is marked as down. */
     boolean endsWhenDown(ServiceConfig service) {
         return addedOptions(service).contains(" on-marked-down shutdown-sessions");
     }
@@ -209,9 +215,13 @@ public final class ConfigRenderer {
     }
 
     /**
-     * Identifies the structure: everything except which instance is in which slot. Equal structures
-     * have equal versions, also after a restart of the companion. Positive and below 2^48; the last
-     * byte is 0, and others there stand for the same structure.
+     * Returns a hash of the configuration's structure, which is everything except the assignment of
+     * instances to slots. The hash is stable across restarts of the controller.
+     *
+     * <p>The result is positive and less than 2^48, and its low byte is 0. The reconciler changes
+     * that byte to force a reload of an unchanged structure.
+     *
+     * @param slots the number of slots of each service, by key
      */
     public long version(Map<String, Integer> slots) {
         if (version == 0 || !slots.equals(versionOf)) {
@@ -219,7 +229,8 @@ public final class ConfigRenderer {
             slots.forEach(
                     (key, count) -> empty.put(key, Collections.nCopies(count, Optional.empty())));
             var text = new StringBuilder(render(0, empty));
-            // Those of a dynamic server are in no line as long as there is none.
+            // Include the server options separately, because dynamic servers have no lines in this
+            // rendering.
             services.values().forEach(service -> text.append(options(service)));
             byte[] bytes = text.toString().getBytes(StandardCharsets.UTF_8);
             version = Math.max(1, Long.parseLong(Sha256.hex(bytes, 5), 16)) << 8;
@@ -232,11 +243,11 @@ public final class ConfigRenderer {
         return version >>> 8 == other >>> 8;
     }
 
-    /** All that holds for each server of the service alike, with a blank before each option. */
+    /** Returns the options that apply to every server of the service, each preceded by a space. */
     private String options(ServiceConfig service) {
         String text = settings.getOrDefault(service.key(), "") + service.serverOptions();
         String weight = text.contains("agent-check") ? " weight " + AGENT_WEIGHT : "";
-        // The hash is else made of the servers' ids, and another HAProxy has others.
+        // By default, the hash key is the server ID, which differs between HAProxy instances.
         boolean hasKey = text.contains("hash-type consistent") && isAtLeast("3.0");
         return weight
                 + (hasKey ? " hash-key addr-port" : "")
@@ -245,8 +256,9 @@ public final class ConfigRenderer {
     }
 
     /**
-     * The same for a server that is added at run time. HAProxy gives it nothing of {@code
-     * default-server}; it has an address, so that nothing is to be resolved.
+     * Returns the options for a server that is added at run time. They include the {@code
+     * default-server} options, which HAProxy does not apply to such a server, except those for DNS
+     * resolution.
      */
     String addedOptions(ServiceConfig service) {
         return section(service.key())
@@ -258,7 +270,7 @@ public final class ConfigRenderer {
     public String render(long version, Map<String, List<Optional<DesiredServer>>> slots) {
         var out = new StringBuilder(4096);
         out.append(MARK + " from ").append(config.file());
-        out.append(": changes made here are overwritten.\n");
+        out.append(". Do not edit; changes will be overwritten.\n");
         Path stateFile = stateFile(slots);
         out.append(template.render((word, key) -> lines(word, key, version, stateFile, slots)));
         if (out.indexOf("default_backend " + NO_ROUTE) > 0) {
@@ -303,11 +315,11 @@ public final class ConfigRenderer {
     private void internalFrontend(StringBuilder out, String name, Mode mode, String socket) {
         frontend(out, name, mode);
         line(out, bind(socket) + " accept-proxy");
-        // The frontend that has the real client enforces the timeouts.
+        // The frontend that accepted the client's connection enforces the timeouts.
         line(out, "timeout client 24d");
     }
 
-    /** What stands for a directive of a template. */
+    /** Returns the lines that replace a template directive. */
     private String lines(
             String word,
             @Nullable String key,
@@ -338,7 +350,10 @@ public final class ConfigRenderer {
         RequestForwarding.rules(key, section(key)).forEach(rule -> line(out, rule));
     }
 
-    /** Whether HAProxy sends a request of this backend to another server when it is cut. */
+    /**
+     * Returns whether the backend is generated, and therefore configured to retry an aborted
+     * request on another server.
+     */
     boolean isRetried(String key) {
         return "backend".equals(places.get(key));
     }
@@ -369,7 +384,7 @@ public final class ConfigRenderer {
                                         + " mode 600 level admin expose-fd listeners"));
         if (others.isEmpty()) {
             unlessGiven(out, "stats timeout", "stats timeout 30s");
-            // Bounds the life of the workers that a reload has replaced.
+            // Limit how long old workers keep running after a reload.
             unlessGiven(out, "(hard-stop-after|mworker-max-reloads)", "hard-stop-after 1h");
         }
         unlessGiven(out, "server-state-file", "server-state-file " + stateFile);
@@ -378,9 +393,9 @@ public final class ConfigRenderer {
     }
 
     /**
-     * Adds a global line unless the user has one of the same meaning.
+     * Adds a global directive unless the user has set an equivalent one.
      *
-     * @param pattern of how that begins
+     * @param pattern a regular expression for the first words of an equivalent directive
      */
     private void unlessGiven(StringBuilder out, String pattern, String line) {
         if (!isGiven(pattern)) {
@@ -392,7 +407,7 @@ public final class ConfigRenderer {
         return global(pattern + "( .*)?").isPresent();
     }
 
-    /** The last line of the user's global sections that matches. */
+    /** Returns the last of the user's global directives that matches the pattern. */
     private Optional<String> global(String pattern) {
         return global.stream().filter(raw -> raw.matches(pattern)).reduce((_, last) -> last);
     }
@@ -411,8 +426,8 @@ public final class ConfigRenderer {
     }
 
     /**
-     * Looks for the longest prefix of the path under the host itself, then under its domain, then
-     * under any host.
+     * Writes a shared frontend. It routes by the longest matching path prefix, trying the exact
+     * host first, then the wildcard for its parent domain, and then any host.
      */
     private void shared(StringBuilder out, FrontendConfig shared) {
         String lookUp = ",concat(,txn.route_path,/),map_beg(" + config.mapFile(shared.key()) + ")";
@@ -452,15 +467,17 @@ public final class ConfigRenderer {
     }
 
     /**
-     * Begins a frontend. HAProxy 3.3 refuses one with the name of a backend, and that is the key of
-     * its service. No key has a colon.
+     * Writes the header of a frontend. HAProxy 3.3 rejects a frontend with the same name as a
+     * backend, so {@code :in} is appended to the key of a service. Configured keys cannot contain a
+     * colon.
      */
     private void frontend(StringBuilder out, String key, Mode mode) {
         String name = services.containsKey(key) ? key + ":in" : key;
         out.append("\nfrontend ").append(name).append('\n');
         line(out, mode(mode));
         if (mode == Mode.HTTP && isAtLeast("2.4.12")) {
-            // A reload would close idle connections, in each of which a request may be on its way.
+            // Without this option, a reload closes idle connections, on which a request may
+            // already be in flight.
             line(out, "option idle-close-on-response");
         }
     }
@@ -478,10 +495,11 @@ public final class ConfigRenderer {
     }
 
     /**
-     * A socket for requests of another backend, or of another worker. It has a file: with an
-     * abstract one HAProxy 2.6 ends when it can't load a configuration.
+     * Returns the path of an internal socket, which receives requests from another backend or
+     * worker. Abstract sockets are not used, because they make HAProxy 2.6 exit when a reload
+     * fails.
      *
-     * @param folder as HAProxy finds it at that point
+     * @param directory the socket directory as HAProxy sees it, which changes after a chroot
      */
     private String entrance(String folder, String name) {
         String whole = config.haproxy().config() + " " + name;
@@ -500,7 +518,7 @@ public final class ConfigRenderer {
                 .orElse(String.valueOf(config.haproxy().socket().getParent()));
     }
 
-    /** Leads to {@link #bind}. */
+    /** Returns the server address and options for connecting to the socket of {@link #bind}. */
     private String internalAddress(String key) {
         String folder = global("chroot .*").isPresent() ? "" : sockets();
         return "unix@" + entrance(folder, key) + " send-proxy-v2 no-ssl ";
@@ -516,8 +534,8 @@ public final class ConfigRenderer {
         if (service.mode() == Mode.HTTP) {
             RequestForwarding.skipRules(section(service.key())).forEach(rule -> line(out, rule));
             line(out, "retry-on conn-failure empty-response response-timeout");
-            // What is not idempotent must not be sent twice; a refused connection is still tried
-            // elsewhere.
+            // Non-idempotent requests must not be sent twice. Failed connection attempts are still
+            // retried.
             line(out, "http-request disable-l7-retry if METH_POST or { method PATCH }");
         }
         forwardingRules(out, service.key());
@@ -555,7 +573,7 @@ public final class ConfigRenderer {
         for (int at = 0; at < text.length(); at++) {
             if (text.charAt(at) < ' ' || text.charAt(at) == 127) {
                 throw new IllegalStateException(
-                        "control character in a line of the configuration: "
+                        "generated configuration line contains a control character: "
                                 + LogSanitizer.quoted(text));
             }
         }

@@ -14,9 +14,10 @@ import registry.haproxy.runtime.RuntimeApi.Session;
 import registry.haproxy.runtime.Slot;
 
 /**
- * Keeps HAProxy's files current, so that HAProxy can be restarted or reloaded at any time. The
- * engine's thread renders them. Writing, validating and reloading run in the background, because
- * they take seconds in a large configuration and must not delay server changes.
+ * The writer of HAProxy's files, which keeps them current so that HAProxy can be restarted or
+ * reloaded at any time. The reconciler thread renders the files. Writing, validating and reloading
+ * run in the background, because they take seconds for a large configuration and must not delay
+ * server changes.
  */
 final class ConfigUpdater {
     private final RuntimeApi worker;
@@ -25,7 +26,10 @@ final class ConfigUpdater {
     private final ServerStates states;
     private final BackgroundTask task = new BackgroundTask("config-updater", this::step);
 
-    /** The arguments of {@link Reloader#step}, and the inputs of {@code wanted}. */
+    /**
+     * The arguments of {@link Reloader#step}, and the inputs from which {@code desired} was
+     * rendered.
+     */
     private record Target(Inputs inputs, RenderedConfig wanted, @Nullable RenderedConfig running) {}
 
     private record Inputs(
@@ -149,7 +153,7 @@ final class ConfigUpdater {
         try {
             session = worker.connect();
         } catch (IOException e) {
-            return; // The engine reports that HAProxy is not running.
+            return; // The reconciler reports that HAProxy is not running.
         }
         try (session) {
             reloader.step(current.wanted(), current.running(), Engine.version(session), session);

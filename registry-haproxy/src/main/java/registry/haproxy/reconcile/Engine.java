@@ -42,18 +42,52 @@ import registry.haproxy.runtime.SlotChange;
 import registry.haproxy.runtime.Statistics;
 
 /**
- * Makes HAProxy serve the desired state. Each pass compares the desired state with what the running
- * process reports, never with earlier commands, so a restart of either side needs no special case.
- * One thread runs the loop and owns everything here; other threads only {@link #wake} it or {@link
- * #replace} its input.
+ * The control loop that makes HAProxy serve the {@link DesiredState}.
+ *
+ * <p>The loop is level-triggered. Each pass compares the desired state with what the running
+ * HAProxy reports, not with the commands that were sent earlier, so a restart of either process or
+ * a manual change needs no special handling. Instances and routes are changed through the runtime
+ * API. Everything else, including the number of server slots, is the <em>structure</em> of the
+ * configuration and requires a reload. The structure is identified by a {@linkplain
+ * ConfigRenderer#version version} that HAProxy exposes in the variable {@code proc.cfgver}.
+ *
+ * <p>A pass runs when a service or the configuration changes, or when the {@link Schedule} is due:
+ *
+ * <ol>
+ *   <li>Apply a new configuration, if there is one. At startup, wait up to three seconds for the
+ *       registry, because its first responses determine the number of slots.
+ *   <li>Connect to the current worker. If that fails, write the configuration files, start HAProxy
+ *       if the controller supervises it, and continue with step 8.
+ *   <li>Read the servers: all of them if a poll is due or the worker has changed, and otherwise
+ *       only those of the changed services. While the loop is idle, an unchanged fingerprint of the
+ *       servers skips steps 4 to 6.
+ *   <li>Compute a {@link SlotPlan} for each backend and send its commands. If a backend has too few
+ *       slots, increase their number, which changes the structure. If HAProxy keeps rejecting a
+ *       command, force a reload.
+ *   <li>If all servers were read, render {@code haproxy.cfg} and the server state file. In the
+ *       background, {@link ConfigUpdater} writes them and {@link Reloader} reloads HAProxy if its
+ *       version differs from the desired one. Also close the connections to {@link
+ *       UnresponsiveServers} and those that are due in {@link OldWorkers}.
+ *   <li>In a full pass, advance any {@link WriterHandover} and persist the desired state.
+ *   <li>In a full pass, also update the {@link RouteMaps}, and check error rates, certificates and
+ *       connection limits.
+ *   <li>After a full pass or a failure, update the {@link StatusBoard}. Finally, notify the systemd
+ *       watchdog.
+ * </ol>
+ *
+ * <p>A full pass runs about once a second, and less often while nothing changes. An exception does
+ * not stop the loop: it is reported as a problem, and the next pass retries.
+ *
+ * <p>All state is confined to the thread that calls {@link #run}. Other threads may call only
+ * {@link #wake} and {@link #updateConfig}.
  */
 public final class Engine implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(Engine.class);
 
-    /** How long before their end certificates are reported. */
+    /** How long before its expiration a certificate is reported. */
     private static final Duration EXPIRES_SOON = Duration.ofDays(2);
 
-    /** Covers the rounding of HAProxy's times, and the delay before a slot is freed. */
+    /** A margin for the rounding of HAProxy's timestamps and the delay before a slot is freed. */
     private static final long TIMER_MARGIN_SECONDS = 5;
 
     private static final Pattern VERSION =
@@ -71,7 +105,10 @@ public final class Engine implements Runnable {
     private final BackgroundTask saveInstances;
     private final BackgroundTask saveReport;
 
-    /** A flapping instance would produce thousands of lines. */
+    /**
+     * The rate limiter for logging changes, because a flapping instance would produce thousands of
+     * lines.
+     */
     private final LogRateLimiter changeLog = new LogRateLimiter(Duration.ofSeconds(10));
 
     private final BlockingQueue<String> changed = new LinkedBlockingQueue<>();
@@ -81,24 +118,30 @@ public final class Engine implements Runnable {
     private volatile ControllerConfig config;
     private ConfigRenderer renderer;
 
-    /** All servers of the last look; empty while HAProxy does not run. */
+    /** All servers as last read from HAProxy, by backend; empty while HAProxy is not running. */
     private Map<String, List<Slot>> seen = Map.of();
 
-    /** Reloads of an unchanged structure: the last byte of its version. */
+    /**
+     * The counter for forced reloads of an unchanged structure, used as the low byte of the
+     * version.
+     */
     private long reloads;
 
-    /** The wanted version of the structure, and the one that HAProxy runs. */
+    /** The configuration version that HAProxy should be running. */
     private long version;
 
+    /**
+     * The configuration version that HAProxy is running; 0 if it is not running a generated one.
+     */
     private long loaded;
 
     /** The PID of the worker in the last pass; 0 while HAProxy is not running. */
     private long workerPid;
 
-    /** The fingerprint of all servers in the last look. */
+    /** The fingerprint of the last {@code show servers state} output. */
     private long serversFingerprint;
 
-    /** Whether the last comparison began a change that the next full pass continues. */
+    /** Whether the last comparison started a change that the next full pass must continue. */
     private boolean needsPassSoon;
 
     private boolean started;
@@ -106,7 +149,9 @@ public final class Engine implements Runnable {
     private boolean serving = true;
 
     /**
-     * @param process null when the companion does not start HAProxy
+     * Creates a reconciler. Call {@link #run} to start it.
+     *
+     * @param process the supervisor for HAProxy, or null if the controller does not start HAProxy
      */
     public Engine(
             ControllerConfig config,
@@ -131,11 +176,12 @@ public final class Engine implements Runnable {
         this.saveReport = new BackgroundTask("save-report", status::save);
     }
 
-    /** Called when the members of the service may have changed. */
+    /** Schedules a pass because the instances of a service may have changed. Does not block. */
     public void wake(String serviceKey) {
         changed.add(serviceKey);
     }
 
+    /** Schedules a full pass with a new configuration. Does not block. */
     public void replace(ControllerConfig next) {
         config = next;
         changed.add("");
@@ -172,11 +218,11 @@ public final class Engine implements Runnable {
     }
 
     /**
-     * Whatever goes wrong in a pass is shown and tried again in the next: data must not end this
-     * process.
+     * Runs one pass, as described in the class comment. Failures are reported in the status instead
+     * of being thrown, so that bad data cannot stop the controller.
      *
-     * @param dirty keys of services whose members may have changed
-     * @param full whether to look at the structure too
+     * @param dirty the keys of the services whose instances may have changed
+     * @param full whether to run a full pass
      */
     public void pass(Set<String> dirty, boolean full) {
         takeInput();
@@ -199,7 +245,7 @@ public final class Engine implements Runnable {
             serving &= !schedule.isHaproxyGone();
             schedule.lookAfter(Schedule.SERVERS);
         } catch (RuntimeException e) {
-            LOG.error("a pass failed", e);
+            LOG.error("reconciliation failed unexpectedly", e);
             problems.add(e.toString());
             schedule.lookAfter(Schedule.FULL);
         }
@@ -215,7 +261,8 @@ public final class Engine implements Runnable {
 
     private void takeInput() {
         if (renderer.config() != config) {
-            // Services that publish themselves must not have HAProxy try a taken port again.
+            // Retry a rejected configuration only if the file was read again. A newly published
+            // service must not make HAProxy retry a port that is in use.
             if (renderer.config().haproxy() != config.haproxy()) {
                 reloader.forgetRejection();
             }
@@ -226,8 +273,8 @@ public final class Engine implements Runnable {
     }
 
     /**
-     * At the start, and for a new service, the first answers are worth a short wait: they decide
-     * the number of slots.
+     * Returns whether the instances of all services are known or the wait for them has timed out.
+     * The wait is worthwhile because the first response determines the number of slots.
      */
     private boolean isReady() {
         return isComplete() || schedule.hasWaitedForRegistry(false);
@@ -237,14 +284,17 @@ public final class Engine implements Runnable {
         return config.services().stream().allMatch(desired::isKnown);
     }
 
-    /** The stored state may be outdated, and current answers take only a moment. */
+    /**
+     * Returns whether the first pass can run. It waits briefly for the registry even if all
+     * services are cached, because the cache may be outdated.
+     */
     private boolean mayStart() {
         return isReady()
                 && (config.services().stream().allMatch(desired::isAsked)
                         || schedule.hasWaitedForRegistry(true));
     }
 
-    /** Returns whether nothing had to be done. */
+    /** Runs steps 2 to 7 and schedules the next pass. Returns true if no server needed a change. */
     private boolean reach(Set<String> dirty, boolean full, List<String> problems)
             throws IOException {
         Session session;
@@ -298,7 +348,8 @@ public final class Engine implements Runnable {
                     ServerStates.missedFailures(renderer, previous, look(session)),
                     problems);
         }
-        // Between the full passes the servers show what HAProxy itself has found out.
+        // Poll all servers between full passes too, to see the results of HAProxy's own health
+        // checks.
         boolean all = full || isNewWorker || schedule.areServersDue();
         Map<String, List<Slot>> actual = all ? look(session) : slotsOf(dirty, session);
         List<SlotPlan> plans = SlotPlan.all(renderer, desired, actual, session);
@@ -339,7 +390,7 @@ public final class Engine implements Runnable {
         apply(session, renderer.routes().changes(session, seen.keySet()), problems);
     }
 
-    /** Returns whether the mere passing of time, such as a drain time, will require a change. */
+    /** Returns whether a timer is running that will require a change, such as a drain time. */
     private boolean hasRunningTimers(Map<String, List<Slot>> actual) {
         for (ServiceConfig service : renderer.config().services()) {
             long longestWait =
@@ -359,7 +410,10 @@ public final class Engine implements Runnable {
         return oldWorkers.isDraining();
     }
 
-    /** Returns whether the worker and, if they are due, its servers are as in the last look. */
+    /**
+     * Returns whether the worker is the same as in the last pass and, if a poll is due, its servers
+     * are unchanged.
+     */
     private boolean isUnchanged(Session session) throws IOException {
         if (session.info("Pid") != workerPid) {
             return false;
@@ -420,7 +474,10 @@ public final class Engine implements Runnable {
         }
     }
 
-    /** Looks for what clients notice although the servers are right. */
+    /**
+     * Checks for problems that affect clients even when the servers are in sync: failed requests,
+     * expiring or changed certificates, and connection limits.
+     */
     private void inspect(Session session, List<String> problems) throws IOException {
         long begun = System.nanoTime();
         failed.look(session, begun);
@@ -429,15 +486,18 @@ public final class Engine implements Runnable {
             status.expiringCertificates(
                     Certificates.endingBefore(Instant.now().plus(EXPIRES_SOON), session));
             if (Certificates.haveChanged(renderer.text(), session)) {
-                reload("a certificate has changed");
+                reload("certificate file changed");
             }
         }
         long open = session.info("CurrConns");
         if (open > 0 && open >= session.info("Maxconn")) {
-            outage(problems, "all %d connections are in use (maxconn)".formatted(open));
+            outage(
+                    problems,
+                    "all %d connections are in use; increase the global maxconn".formatted(open));
         }
         if (!reloader.isPending()) {
-            // Else it may be the worker that leaves.
+            // During a reload, this session may belong to the old worker, whose frontends are
+            // stopped.
             Statistics.closedFrontends(session).forEach(each -> outage(problems, each));
         }
     }
@@ -447,13 +507,16 @@ public final class Engine implements Runnable {
                 .ifPresent(version -> renderer = new ConfigRenderer(renderer.config(), version));
     }
 
-    /** Writes the files for a HAProxy that does not run, and starts it if that is ours to do. */
+    /**
+     * Writes the files for an HAProxy that is not running, and starts it if the controller
+     * supervises it.
+     */
     private void awaitStart(List<String> problems) throws IOException {
         loaded = 0;
         workerPid = 0;
         saveInstances.request();
         if (!seen.isEmpty()) {
-            // Another program may be installed when HAProxy starts again.
+            // HAProxy may have been upgraded while it was stopped.
             adaptTo(HaproxyVersion.ofProgram(config.haproxy().binary()));
         }
         seen = Map.of();
@@ -462,21 +525,22 @@ public final class Engine implements Runnable {
             updateVersion();
             configUpdater.prepareStart(renderer, version, isComplete());
         } catch (IOException e) {
-            // What is on disk already is better than no HAProxy.
+            // Continue, because starting HAProxy with outdated files is better than not starting
+            // it.
             problems.add(DurableFiles.explain(e));
         }
         if (process != null && !process.hasRun()) {
             schedule.answered();
         }
         if (schedule.isHaproxyGone()) {
-            outage(problems, "HAProxy does not answer on " + config.haproxy().socket());
+            outage(problems, "HAProxy is not responding on " + config.haproxy().socket());
         }
         if (process != null && Files.exists(config.haproxy().config())) {
             process.ensureRunning();
         }
     }
 
-    /** Notes why clients get no answer. */
+    /** Records a problem that prevents HAProxy from serving clients. */
     private void outage(List<String> problems, String what) {
         problems.addFirst(what);
         serving = false;
@@ -495,7 +559,7 @@ public final class Engine implements Runnable {
         configUpdater.observe(loaded == 0 ? Slot.parseAll(reply) : actual);
         schedule.looked(System.nanoTime() - begun);
         if (loaded > 0 && loaded == version) {
-            // A backend without servers has no line.
+            // A backend without servers is missing from the output.
             config.services().stream()
                     .filter(ServiceConfig::dynamic)
                     .forEach(service -> actual.putIfAbsent(service.key(), List.of()));
@@ -518,7 +582,10 @@ public final class Engine implements Runnable {
         return actual;
     }
 
-    /** Sees to slots for members that have none, where those of others do not do. */
+    /**
+     * Requests more slots, or a reload that frees slots, for each backend whose instances do not
+     * fit.
+     */
     private void growBackends(
             List<SlotPlan> plans, Map<String, List<Slot>> actual, List<String> problems) {
         for (SlotPlan plan : plans) {
@@ -530,14 +597,15 @@ public final class Engine implements Runnable {
             long needed = slots.stream().filter(Slot::isInService).count() + plan.unplaced().size();
             if (!renderer.canReuseSlots(service) && needed <= slots.size()) {
                 if (loaded == version) {
-                    reload(service.key() + ": all slots have been used");
+                    reload(service.key() + ": all slots have been used and cannot be reused");
                 }
             } else if (!slotLayout.grow(service, slots.size())) {
                 int more = plan.unplaced().size();
-                String problem = service.key() + ": no slots for " + more + " instances";
+                String problem = service.key() + ": no free slots for " + more + " instances";
                 problems.add(problem);
                 if (service.dynamic()) {
-                    // They may be full of servers that could not be deleted.
+                    // The backend may be full of servers that could not be deleted, which a reload
+                    // removes.
                     reloadFor(problem);
                 }
             }
@@ -560,17 +628,18 @@ public final class Engine implements Runnable {
         }
     }
 
-    /** Has HAProxy reloaded if it goes on refusing this. */
+    /** Forces a reload if the same error has persisted for several seconds. */
     private void reloadFor(String refusal) {
         if (loaded == version && schedule.takeReload(refusal)) {
             reload(refusal);
         }
     }
 
-    /** By another version of the same structure. */
+    /** Forces a reload by changing the version without changing the structure. */
     private void reload(String why) {
-        LOG.info("HAProxy is to be reloaded: {}", why);
-        // Not that of a reload that is under way: it may have read its files before.
+        LOG.info("scheduled HAProxy reload: reason=\"{}\"", why);
+        // Use a new version even if a reload is in progress, because that reload may already have
+        // read the files.
         do {
             reloads++;
         } while ((reloads & 0xff) == (loaded & 0xff));
@@ -585,7 +654,7 @@ public final class Engine implements Runnable {
         }
     }
 
-    /** Sets {@link #version} to that of the current structure. */
+    /** Sets {@link #desiredVersion} to the version of the current structure. */
     private void updateVersion() {
         long structure = renderer.version(slotLayout.counts(renderer.config().services()));
         if (!ConfigRenderer.isSameStructure(version, structure)) {
@@ -593,7 +662,10 @@ public final class Engine implements Runnable {
         }
     }
 
-    /** The version that HAProxy runs; 0 for a configuration that is not ours. */
+    /**
+     * Returns the configuration version that a worker is running, or 0 if its configuration was not
+     * generated by the controller.
+     */
     public static long version(Session session) throws IOException {
         Matcher version = VERSION.matcher(session.send("get var proc.cfgver"));
         return version.matches() ? Long.parseLong(version.group(1)) : 0;
@@ -606,14 +678,15 @@ public final class Engine implements Runnable {
         }
         String saveError = saveInstances.failure();
         if (saveError != null) {
-            problems.add("the last good answers: " + saveError);
+            problems.add("failed to save cached instances: " + saveError);
         }
         if (!problems.isEmpty()) {
             if (status.trouble(problems.getFirst(), serving)) {
-                LOG.warn("{}", String.join("; ", problems));
+                LOG.warn(
+                        "reconciliation found problems: error=\"{}\"", String.join("; ", problems));
             }
         } else if (status.fine()) {
-            LOG.info("HAProxy is in step again");
+            LOG.info("all reconciliation problems are resolved");
         }
         if (status.update(config, desired, seen, failed, reloader, version, loaded, inSync)
                 || saveReport.failure() != null) {

@@ -38,13 +38,19 @@ final class OldWorkers {
 
     /** An instance to which an old worker may have connections. */
     private static final class Tracked {
-        /** Its service as last configured. */
+        /** The instance's service, as last configured. */
         ServiceConfig service;
 
-        /** When it left the current worker, in nanoseconds; null while it is in service. */
+        /**
+         * The {@link System#nanoTime} at which the instance left the current worker; null while it
+         * is in service.
+         */
         @Nullable Long leftAt;
 
-        /** The current worker at the time when its connections were closed; 0 if they were not. */
+        /**
+         * The PID of the worker that was current when the connections were closed; 0 if they have
+         * not been closed.
+         */
         long closedUnder;
 
         Tracked(ServiceConfig service) {
@@ -61,12 +67,12 @@ final class OldWorkers {
     }
 
     /**
-     * Closes the connections that are due.
+     * Closes the connections in old workers to instances that have drained or failed.
      *
      * @param worker the PID of the current worker
      * @param current all servers of the current worker, by backend
      * @param isLoaded whether the current worker runs the configuration of {@code renderer}
-     * @param now in nanoseconds
+     * @param now the current {@link System#nanoTime} value
      */
     void closeDueConnections(
             MasterCli master,
@@ -96,7 +102,7 @@ final class OldWorkers {
                 entry.closedUnder = 0;
             } else if (entry.closedUnder == 0
                     || entry.leftAt != null && entry.closedUnder != worker) {
-                // The worker that was current at the last closing may have been replaced before
+                // After a reload, close again: the previous worker may have been replaced before
                 // it closed its own connections to an instance that has left.
                 due.add(server);
             }
@@ -114,7 +120,9 @@ final class OldWorkers {
                         one -> one.getValue().closedUnder != 0 && !slots.containsKey(one.getKey()));
     }
 
-    /** Returns whether connections will be due when a drain time has passed. */
+    /**
+     * Returns whether an instance is still draining, so that its connections must be closed later.
+     */
     boolean isDraining() {
         return tracked.values().stream()
                 .anyMatch(one -> one.leftAt != null && one.closedUnder == 0);
@@ -164,7 +172,10 @@ final class OldWorkers {
         return reply.startsWith("Can't find the target PID") ? Map.of() : Slot.parse(reply);
     }
 
-    /** A worker that does not respond must not keep the connections of the other workers open. */
+    /**
+     * Closes the connections in every old worker. If one fails to respond, the others are still
+     * processed before the exception is thrown.
+     */
     private static void closeInAll(MasterCli master, long worker, Set<Server> due)
             throws IOException {
         IOException failure = null;

@@ -12,10 +12,10 @@ import registry.haproxy.runtime.Slot;
 /**
  * A {@code server} line of the generated configuration.
  *
- * @param member empty for an unused slot
+ * @param instance the instance, or empty for an unused slot
  */
 record PlacedServer(String name, int id, Optional<DesiredServer> member) {
-    /** Assigns names and IDs to the result of {@link SlotLayout#places}. */
+    /** Assigns names and IDs to the result of {@link SlotLayout#assign}. */
     static List<PlacedServer> of(ServiceConfig service, List<Optional<DesiredServer>> slots) {
         List<PlacedServer> servers = new ArrayList<>();
         Set<String> names = new HashSet<>();

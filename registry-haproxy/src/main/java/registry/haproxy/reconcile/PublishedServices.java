@@ -33,13 +33,17 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.LogSanitizer;
 
 /**
- * Adds the services that publish themselves to the input, by its rules. Of what is registered only
- * the service's name says where it is found, since access control protects names.
+ * A watch on the catalog that adds a backend and a route for each service whose tags match a {@code
+ * publish} rule. The host name is derived only from the service name, because ACLs protect service
+ * names but not tags or metadata.
  */
 public final class PublishedServices implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(PublishedServices.class);
 
-    /** Each takes memory, here and in HAProxy, and one of the agent's connections. */
+    /**
+     * The limit for each rule. Every service uses memory here and in HAProxy, and one connection to
+     * the agent.
+     */
     private static final int MOST = 1000;
 
     private static final int MOST_TOLD = 20;
@@ -49,8 +53,8 @@ public final class PublishedServices implements Runnable {
     private static final long PAUSE = Duration.ofMillis(500).toNanos();
 
     /**
-     * New services are a reload, and the worker of HAProxy before it lives as long as its
-     * connections: 20 may follow each other, and one more each minute.
+     * The rate limit for changes: one a minute, after a burst of 20. Each change causes a reload,
+     * and the old worker keeps running as long as it has connections.
      */
     private static final long EACH = Duration.ofMinutes(1).toNanos();
 
@@ -58,11 +62,14 @@ public final class PublishedServices implements Runnable {
     private final Supplier<List<RegistryClient>> agents;
     private final Consumer<ControllerConfig> changed;
 
-    /** Tags by name. Of two services that want one host the first gets it. */
+    /**
+     * The tags of each matching service, by name. If two services need the same host name, the
+     * earlier one gets it.
+     */
     @GuardedBy("this")
     private final Map<String, Set<String>> listed = new LinkedHashMap<>();
 
-    /** What HAProxy has against services, by their names. */
+    /** The validation errors of the services that HAProxy rejected, by name. */
     @GuardedBy("this")
     private final Map<String, String> refused = new HashMap<>();
 
@@ -77,10 +84,11 @@ public final class PublishedServices implements Runnable {
     private long paidUntil = System.nanoTime();
 
     /**
-     * Begins with those whose instances are stored: there may be no registry now.
+     * Creates a watch that starts with the services in the persisted state, because the registry
+     * may be unavailable.
      *
-     * @param agents asked in turn when one fails
-     * @param changed gets the input with the services that publish themselves
+     * @param agents the agents, which are tried in turn after a failure
+     * @param onChange receives the configuration with the published services added
      */
     public PublishedServices(
             ControllerConfig input,
@@ -104,9 +112,9 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * The input with the services that publish themselves now.
+     * Queries the catalog once, and returns the configuration with the published services added.
      *
-     * @throws IOException when no agent answers
+     * @throws IOException if no agent responds
      */
     public static ControllerConfig ask(ControllerConfig input)
             throws IOException, InterruptedException {
@@ -117,17 +125,17 @@ public final class PublishedServices implements Runnable {
                 return published.served();
             }
         }
-        throw new IOException("no agent lists the services");
+        throw new IOException("failed to list services on any agent");
     }
 
-    /** Continues with another input, or with one that was read again. */
+    /** Applies a reloaded configuration, and retries the services that HAProxy rejected. */
     public synchronized void replace(ControllerConfig next) {
         input = next;
         refused.clear();
         serve(accepted());
     }
 
-    /** Follows the registry until the thread is interrupted. */
+    /** Watches the catalog until the thread is interrupted. */
     @Override
     public void run() {
         try {
@@ -137,11 +145,14 @@ public final class PublishedServices implements Runnable {
                 Thread.sleep(Duration.ofNanos(Math.max(PAUSE, wait)));
             }
         } catch (InterruptedException e) {
-            // The companion ends.
+            // The controller is stopping.
         }
     }
 
-    /** Returns whether the agent has answered; else another one is asked the next time. */
+    /**
+     * Runs one blocking query and returns whether it succeeded. After a failure, the next call uses
+     * the next agent.
+     */
     private boolean poll() throws InterruptedException {
         if (input.publish().isEmpty()) {
             return true;
@@ -159,7 +170,8 @@ public final class PublishedServices implements Runnable {
         } catch (IOException | UncheckedIOException e) {
             if (!failing) {
                 LOG.warn(
-                        "no list of services: {}", LogSanitizer.of(String.valueOf(e.getMessage())));
+                        "failed to list services: error=\"{}\"",
+                        LogSanitizer.of(String.valueOf(e.getMessage())));
             }
             index = 0;
             agent++;
@@ -167,7 +179,10 @@ public final class PublishedServices implements Runnable {
         }
     }
 
-    /** Nobody pushes others off their places by new services. */
+    /**
+     * Sorts the services by creation index if there are more than the limit, so that new services
+     * cannot displace existing ones.
+     */
     private JsonNode oldestFirst(RegistryClient client, JsonNode services)
             throws IOException, InterruptedException {
         if (services.size() <= MOST) {
@@ -207,9 +222,7 @@ public final class PublishedServices implements Runnable {
         return list.valueStream().map(JsonNode::asText).collect(Collectors.toSet());
     }
 
-    /**
-     * @param services as in an answer of {@code /v1/catalog/services}
-     */
+    /** Applies a response from {@code /v1/catalog/services}. */
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     synchronized void take(JsonNode services) {
         Map<String, Set<String>> now = new LinkedHashMap<>();
@@ -219,7 +232,7 @@ public final class PublishedServices implements Runnable {
                 now.put(service.getKey(), tags);
             }
         }
-        // One that is gone keeps its backend until there is another reason for a reload.
+        // A deregistered service keeps its backend until a reload is needed for another reason.
         if (listed.entrySet().containsAll(now.entrySet())
                 && served.unpublishedServices().isEmpty()) {
             return;
@@ -232,7 +245,10 @@ public final class PublishedServices implements Runnable {
         }
     }
 
-    /** One that HAProxy refuses must not keep the others out. */
+    /**
+     * Returns the configuration without the services that HAProxy rejects, so that they cannot
+     * block the others.
+     */
     @GuardedBy("this")
     private ControllerConfig accepted() {
         ControllerConfig next = complete(input, listed, refused);
@@ -242,7 +258,10 @@ public final class PublishedServices implements Runnable {
         return next;
     }
 
-    /** Whether it has some, maybe only since the registry has lost many services. */
+    /**
+     * Returns whether a service is served with any instances, including stale ones after the
+     * registry has lost data.
+     */
     @GuardedBy("this")
     private boolean hasInstances(String name) {
         return served.services().stream()
@@ -250,7 +269,10 @@ public final class PublishedServices implements Runnable {
                 .anyMatch(service -> !desired.members(service).orElse(List.of()).isEmpty());
     }
 
-    /** Has HAProxy judge services; returns whether it refuses some more. */
+    /**
+     * Validates the configuration with HAProxy and records the published services that the error
+     * mentions. Returns whether there were new ones.
+     */
     @GuardedBy("this")
     private boolean noteRefusals(ControllerConfig next) {
         int before = refused.size();
@@ -258,7 +280,7 @@ public final class PublishedServices implements Runnable {
         try {
             why = String.valueOf(ConfigFile.refusal(next));
         } catch (IOException e) {
-            return false; // The engine meets the same, and tells.
+            return false; // The reconciler will hit the same error and report it.
         }
         for (ServiceConfig service : next.services()) {
             String key = service.key();
@@ -274,16 +296,17 @@ public final class PublishedServices implements Runnable {
     private void serve(ControllerConfig next) {
         next.unpublishedServices().stream()
                 .filter(one -> !served.unpublishedServices().contains(one))
-                .forEach(one -> LOG.warn("not published: {}", one));
+                .forEach(one -> LOG.warn("failed to publish service: error=\"{}\"", one));
         served = next;
         changed.accept(next);
     }
 
     /**
-     * Adds the services that publish themselves.
+     * Returns the configuration with a service added for each listed name that matches a publish
+     * rule.
      *
-     * @param listed tags by name
-     * @param refused what HAProxy has against services, by their names
+     * @param listed the tags of each service in the catalog, by name
+     * @param rejected the validation errors of the services that must not be added, by name
      */
     public static ControllerConfig complete(
             ControllerConfig input, Map<String, Set<String>> listed, Map<String, String> refused) {
@@ -302,9 +325,9 @@ public final class PublishedServices implements Runnable {
                 String owner = owners.get(text(rule, "frontend") + " " + host(rule, name));
                 String why = refused.get(name);
                 if (!LABEL.matcher(name).matches()) {
-                    why = "a host can't have this name";
+                    why = "name is not a valid DNS label";
                 } else if (owner != null) {
-                    why = "its host is that of " + owner;
+                    why = "host name is already used by " + owner;
                 } else if (services.size() - before >= MOST) {
                     why = "more than " + MOST + " services have the tag " + text(rule, "tag");
                 }
@@ -336,7 +359,10 @@ public final class PublishedServices implements Runnable {
         return text(rule, "host").replace("{name}", name).toLowerCase(Locale.ROOT);
     }
 
-    /** The service called {@code name}, and what stands by for it. Only their keys have a colon. */
+    /**
+     * Returns the service that a rule generates for {@code name}, followed by its backup datacenter
+     * service, if any. Their keys contain a colon, which configured keys cannot.
+     */
     private static List<ServiceConfig> services(ObjectNode rule, String name, Set<String> keys) {
         String frontend = text(rule, "frontend");
         String host = host(rule, name);
@@ -347,7 +373,8 @@ public final class PublishedServices implements Runnable {
         service.putArray("tags")
                 .add(text(rule, "tag"))
                 .addAll(tags.isTextual() ? List.of(tags) : tags.valueStream().toList());
-        // The registry takes "Shop" for "shop", which access control does not.
+        // Service lookups ignore case, but ACLs do not. Require an exact match, so that a client
+        // that may register "Shop" cannot receive the traffic of "shop".
         String exactly = "Service.Service == `" + name + "`";
         String own = rule.has("filter") ? "(" + text(rule, "filter") + ") and " : "";
         service.put("filter", own + exactly);

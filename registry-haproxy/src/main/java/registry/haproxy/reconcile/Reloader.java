@@ -18,13 +18,24 @@ import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi.Session;
 
 /**
- * Writes haproxy.cfg and reloads HAProxy when the structure has changed. HAProxy loses reloads that
- * follow each other closely. So there is one at a time, it counts only when the new worker reports
- * the new version and the master lists that worker, and it is requested again until then. No reload
- * starts while another one runs, including one that an operator has started.
+ * The state machine that writes {@code haproxy.cfg} and reloads HAProxy when the structure changes.
+ * HAProxy loses reload requests that arrive close together, so only one reload runs at a time,
+ * including any that an operator started. Each call of {@link #step} advances by at most one of
+ * these steps:
  *
- * <p>Thread-safe. No call waits for a reload, but {@link #step} and {@link #prepareStart} can block
- * for seconds in {@code haproxy -c}. The accessors never block.
+ * <ol>
+ *   <li>Validate the new configuration with {@code haproxy -c}.
+ *   <li>When the last reload is two seconds old and no stick table entries would be lost, back up
+ *       the file, write the new one, and request a reload.
+ *   <li>Wait until the new worker reports the new version and the master lists that worker. If the
+ *       request appears to be lost, send it again, up to three attempts in total.
+ * </ol>
+ *
+ * <p>A configuration that is invalid or never takes effect is retried after 30 seconds. If HAProxy
+ * fails to load it, the backup is restored, and reloads are retried with exponential backoff.
+ *
+ * <p>Thread-safe. No call waits for a reload to complete, but {@link #step} and {@link
+ * #prepareStart} can block for seconds in {@code haproxy -c}. The accessors never block.
  */
 public final class Reloader {
     private static final Logger LOG = LoggerFactory.getLogger(Reloader.class);
@@ -32,7 +43,7 @@ public final class Reloader {
     private static final Duration APART = Duration.ofSeconds(2);
     private static final Duration PATIENCE = Duration.ofSeconds(2);
     private static final Duration REFUSED_PATIENCE = Duration.ofMillis(300);
-    // While it reads its files, which takes long with many certificates, the master is silent.
+    // The master does not respond while it loads its files, which is slow with many certificates.
     private static final Duration LONGEST_LOAD = Duration.ofMinutes(2);
     private static final int MOST_TRIES = 3;
     private static final Duration REJECTED = Duration.ofSeconds(30);
@@ -60,17 +71,23 @@ public final class Reloader {
     @GuardedBy("this")
     private long validated;
 
-    /** A reload that was requested and has not happened yet. */
+    /** A reload that was requested but is not yet confirmed. */
     private record Pending(
             long version, int failedBefore, long begun, long sent, Duration patience, int tries) {}
 
     /**
-     * @param version 0 for all: another one would meet the same taken port
+     * A configuration that failed and is not retried before {@code retryAt}.
+     *
+     * @param version the rejected version, or 0 for all versions after a failed load, whose cause,
+     *     such as a port in use, would affect them too
      */
     private record Rejected(long version, String why, Duration pause, long until) {}
 
     /**
-     * @param master null when HAProxy has none; then somebody else has to reload it
+     * Creates a reloader.
+     *
+     * @param master the master CLI, or null if there is none, in which case an operator must reload
+     *     HAProxy
      */
     public Reloader(HaproxyConfig haproxy, @Nullable MasterCli master) {
         this(haproxy, master, System::nanoTime);
@@ -97,22 +114,28 @@ public final class Reloader {
         return reloads.get();
     }
 
-    /** What was rejected is tried again at once: somebody may have removed the cause. */
+    /**
+     * Allows a rejected configuration to be retried immediately, because the cause may have been
+     * fixed.
+     */
     void forgetRejection() {
         rejected = null;
     }
 
-    /** Why the present structure does not run; null when it does or is on its way. */
+    /**
+     * Returns why the last configuration was rejected, or null if there is no outstanding
+     * rejection.
+     */
     @Nullable String rejection() {
         Rejected last = rejected;
         return last == null ? null : last.why();
     }
 
     /**
-     * Writes the file for a HAProxy that does not run.
+     * Writes the files for an HAProxy that is not running.
      *
-     * @param complete whether all members are known; if not, an existing file of the same structure
-     *     is better than {@code config}
+     * @param complete whether the instances of all services are known; if not, an existing file
+     *     with the same version is kept
      */
     synchronized void prepareStart(RenderedConfig config, boolean complete) throws IOException {
         if (isWaitingForLoad()) {
@@ -154,10 +177,10 @@ public final class Reloader {
     }
 
     /**
-     * Takes one step toward having {@code wanted} on disk and in the running process.
+     * Takes one step toward having {@code desired} on disk and in the running process.
      *
      * @param running the structure that HAProxy runs, with the current servers, to keep on disk
-     *     while {@code wanted} is rejected; null if it is not known
+     *     while {@code desired} is rejected; null if it is not known
      * @param loaded the version that the worker behind {@code session} reports; 0 for none
      */
     synchronized void step(
@@ -179,7 +202,8 @@ public final class Reloader {
                 write(running);
             }
         } else if (validated != wanted.version()) {
-            // The reload is left to the next step, which has the servers as they are by then.
+            // Leave the reload to the next step, because the servers may have changed during
+            // validation.
             validated = rejectIfInvalid(wanted) ? 0 : wanted.version();
         } else if (nanoTime.getAsLong() - lastReload >= APART.toNanos()
                 && !StickTables.wouldLoseEntries(session)) {
@@ -207,17 +231,17 @@ public final class Reloader {
         if (master == null || processes == null) {
             reject(
                     version,
-                    "HAProxy has to be reloaded by hand to read %s, since haproxy.master_socket is not set"
-                            .formatted(file.path()),
+                    "reload HAProxy manually to apply %s, or set haproxy.master_socket to "
+                            + "enable automatic reloads".formatted(file.path()),
                     REJECTED);
             return;
         }
-        LOG.info("reloading HAProxy config_version={}", version);
+        LOG.info("reloading HAProxy: config_version={}", version);
         long now = nanoTime.getAsLong();
         send(master, new Pending(version, processes.failed(), now, now, PATIENCE, 0));
     }
 
-    /** Requests a reload, also once more. */
+    /** Sends a reload request and records the attempt. */
     @GuardedBy("this")
     private void send(MasterCli to, Pending reload) {
         lastReload = nanoTime.getAsLong();
@@ -243,7 +267,7 @@ public final class Reloader {
         try {
             seen = asked.look();
         } catch (IOException e) {
-            LOG.debug("the master does not answer yet: {}", e.toString());
+            LOG.debug("HAProxy master is not responding yet: error=\"{}\"", e.toString());
         }
         long now = nanoTime.getAsLong();
         if (seen != null && loaded == waiting.version() && seen.workers().contains(worker)) {
@@ -251,7 +275,10 @@ public final class Reloader {
             reloads.incrementAndGet();
             lastReload = now;
             Duration took = Duration.ofNanos(now - waiting.begun()).truncatedTo(ChronoUnit.MILLIS);
-            LOG.info("HAProxy runs config_version={} after {}", loaded, GoDuration.format(took));
+            LOG.info(
+                    "reloaded HAProxy: config_version={} duration={}",
+                    loaded,
+                    GoDuration.format(took));
         } else if (seen != null && hasFailed(seen, waiting, now)) {
             pending = null;
             file.restoreGood();
@@ -267,18 +294,21 @@ public final class Reloader {
             pending = null;
             reject(
                     waiting.version(),
-                    "HAProxy was reloaded and does not run %s: it has to be started with -f and this file, and a container has to share its folder"
-                            .formatted(file.path()),
+                    "HAProxy was reloaded but did not load %s; start HAProxy with -f and "
+                            + "this file and, if it runs in a container, mount the directory instead "
+                            + "of the file".formatted(file.path()),
                     REJECTED);
         } else {
             LOG.warn(
-                    "HAProxy has lost a reload, asking again config_version={}", waiting.version());
+                    "HAProxy reload did not take effect, retrying: config_version={}",
+                    waiting.version());
             send(asked, waiting);
         }
     }
 
     /**
-     * HAProxy 3.2 does not count consecutive failures, but it lists no current worker after one.
+     * Returns whether the reload failed. HAProxy 3.2 does not count consecutive failures, but it
+     * lists no current worker after one.
      */
     private static boolean hasFailed(MasterCli.Processes seen, Pending reload, long now) {
         return seen.failed() > reload.failedBefore()
@@ -289,11 +319,12 @@ public final class Reloader {
 
     private boolean rejectIfInvalid(RenderedConfig config) throws IOException {
         stateFiles.write(config);
-        // HAProxy would end at its next start, and "haproxy -c" does not look.
+        // Without the socket directory, HAProxy would fail at its next start, and "haproxy -c"
+        // does not detect that.
         String problem =
                 Files.isDirectory(socketFolder)
                         ? file.validate(config.text())
-                        : "haproxy.socket: there is no directory " + socketFolder;
+                        : "haproxy.socket: directory does not exist: " + socketFolder;
         if (problem != null) {
             reject(config.version(), problem, REJECTED);
         }
@@ -301,8 +332,9 @@ public final class Reloader {
     }
 
     /**
-     * Each time longer: while HAProxy tries for two seconds to bind a port that is taken, it
-     * accepts no connection on any other.
+     * Returns the retry delay after a failed load, which doubles each time. Retries are disruptive:
+     * while HAProxy tries for two seconds to bind a port that is in use, it accepts no connections
+     * on any other port.
      */
     private Duration afterFailedLoad() {
         Rejected last = rejected;
@@ -314,7 +346,7 @@ public final class Reloader {
     }
 
     private void reject(long version, String why, Duration pause) {
-        LOG.error("the configuration is not loaded: {}", why);
+        LOG.error("failed to apply HAProxy configuration: error=\"{}\"", why);
         rejected = new Rejected(version, why, pause, nanoTime.getAsLong() + pause.toNanos());
     }
 

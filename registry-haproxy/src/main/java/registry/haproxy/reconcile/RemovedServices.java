@@ -77,8 +77,10 @@ public final class RemovedServices implements Runnable {
     private List<ServiceConfig> served = List.of();
 
     /**
-     * @param master null if HAProxy has no master socket
-     * @param changed receives each configuration, extended by the services that are draining
+     * Creates an instance that starts from the services stored by the previous run.
+     *
+     * @param master the master CLI, or null if HAProxy has no master socket
+     * @param onChange receives each configuration with the draining services added
      */
     public RemovedServices(
             ControllerConfig config,
@@ -107,7 +109,7 @@ public final class RemovedServices implements Runnable {
                 served.stream()
                         .filter(service -> !keys.contains(service.key()))
                         .filter(service ->
-                                !desired.known(service.key()).isEmpty()
+                                !desired.lastKnownInstances(service.key()).isEmpty()
                                         || successor(service).isPresent())
                         .toList();
         try {
@@ -170,7 +172,10 @@ public final class RemovedServices implements Runnable {
         return entries;
     }
 
-    /** Rules are not copied from the section, because the old worker has already applied them. */
+    /**
+     * Returns a backend-only copy of a service. Rules are not copied from the section, because the
+     * old worker has already applied them.
+     */
     private static ServiceConfig asRemoved(ServiceConfig service, BackendSection section) {
         return StoredServices.edit(
                 service,
@@ -178,7 +183,8 @@ public final class RemovedServices implements Runnable {
                     json.remove(List.of("bind", "tls", "route", "frontend"));
                     json.put("removed", true).put("mode", section.isHttp() ? "http" : "tcp");
                     if (service.check().type() == CheckType.HTTP) {
-                        // The request of the check is among the copied lines.
+                        // The HTTP check directives are copied below and must not be generated
+                        // again.
                         json.withObject("/check").put("type", "tcp");
                     }
                     ArrayNode lines = json.putArray("backend");

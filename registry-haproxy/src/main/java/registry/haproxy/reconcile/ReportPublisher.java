@@ -20,9 +20,10 @@ import registry.common.client.UrlQuery;
 import registry.haproxy.config.LogSanitizer;
 
 /**
- * Keeps the report of {@link StatusBoard} under {@code registry-haproxy/} in the key-value store of
- * the registry. A session holds the key for as long as the companion and the node of its agent
- * live. The last report stays, so that a companion that has ended is missed.
+ * A background loop that publishes the {@link StatusBoard} report under {@code registry-haproxy/}
+ * in the registry's key/value store. A session holds the key while the controller and its agent's
+ * node are alive. After a failure the report remains without a session, which shows that the
+ * controller has stopped reporting.
  */
 public final class ReportPublisher implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(ReportPublisher.class);
@@ -36,7 +37,7 @@ public final class ReportPublisher implements Runnable {
                     .getBytes(StandardCharsets.UTF_8);
     private static final long RENEW_NANOS = Duration.ofSeconds(6).toNanos();
 
-    /** How exact the time of the last report is when nothing changes. */
+    /** How often an unchanged report is written again to refresh its timestamp. */
     private static final long REPEAT_NANOS = Duration.ofMinutes(1).toNanos();
 
     private static final int MAX_SERVICES = 500;
@@ -46,10 +47,10 @@ public final class ReportPublisher implements Runnable {
     private final Supplier<List<RegistryClient>> agents;
     private final Supplier<JsonNode> report;
 
-    /** Empty while there is none. */
+    /** The session ID, or empty if there is no session. */
     private String session = "";
 
-    /** Of the agent that took the first report, normally this node's own. */
+    /** The node of the first session, which is normally the local node. */
     private String node = "";
 
     private long renewedAt;
@@ -61,8 +62,10 @@ public final class ReportPublisher implements Runnable {
     private boolean failing;
 
     /**
-     * @param agents the first one that takes the report counts
-     * @param report the present one
+     * Creates a publisher. Call {@link #run} to start it.
+     *
+     * @param agents the agents, which are tried in order until one accepts the report
+     * @param report supplies the current report
      */
     public ReportPublisher(
             Path dataDir, Supplier<List<RegistryClient>> agents, Supplier<JsonNode> report) {
@@ -71,7 +74,9 @@ public final class ReportPublisher implements Runnable {
         this.report = report;
     }
 
-    /** Publishes what changes, at most once a second, until the thread is interrupted. */
+    /**
+     * Publishes the report when it changes, at most once a second, until the thread is interrupted.
+     */
     @Override
     public void run() {
         try {
@@ -79,12 +84,12 @@ public final class ReportPublisher implements Runnable {
                 Thread.sleep(publish() ? LOOK : AFTER_FAILURE);
             }
         } catch (InterruptedException e) {
-            // The companion ends.
+            // The controller is stopping.
         }
     }
 
     private boolean publish() throws InterruptedException {
-        String why = "there is no agent";
+        String why = "no agents are configured";
         for (RegistryClient agent : agents.get()) {
             try {
                 publish(agent);
@@ -95,7 +100,7 @@ public final class ReportPublisher implements Runnable {
             }
         }
         if (!failing) {
-            LOG.info("the registry does not take what HAProxy does: {}", LogSanitizer.of(why));
+            LOG.warn("failed to publish status report: error=\"{}\"", LogSanitizer.of(why));
             failing = true;
         }
         return false;
@@ -114,7 +119,10 @@ public final class ReportPublisher implements Runnable {
             put(agent, "/v1/session/renew/" + session, new byte[0]);
             renewedAt = System.nanoTime();
             if (!Arrays.equals(agent.get(key() + "?raw", PATIENCE).body(), written)) {
-                published = Json.mapper().createObjectNode(); // restored data holds an earlier one
+                published =
+                        Json.mapper()
+                                .createObjectNode(); // Publish again, because a snapshot restore
+                                                     // may have brought back an older report.
             }
         }
         ObjectNode now = boundedReport().put("node", node);
@@ -125,10 +133,11 @@ public final class ReportPublisher implements Runnable {
         String acquire = key() + "?acquire=" + session;
         String taken = new String(put(agent, acquire, written), StandardCharsets.UTF_8);
         if (!taken.strip().equals("true")) {
-            // Of an earlier companion that was killed.
+            // The session belongs to a previous controller that was killed.
             JsonNode holder = Json.tree(agent.get(key(), PATIENCE).body()).path(0).path("Session");
             put(agent, "/v1/session/destroy/" + holder.asText(), new byte[0]);
-            throw new IOException("another session held the key");
+            throw new IOException(
+                    "the key was locked by another session, which has now been destroyed");
         }
         published = now;
         publishedAt = System.nanoTime();
@@ -145,7 +154,10 @@ public final class ReportPublisher implements Runnable {
         return lastBounded;
     }
 
-    /** As much as a value takes, without what changes all the time. */
+    /**
+     * Returns a copy of the report that is truncated to fit in a key/value entry and omits the
+     * fields that change constantly.
+     */
     static ObjectNode bounded(JsonNode report) {
         ObjectNode bounded = report.deepCopy();
         bounded.remove("errors");
@@ -160,7 +172,7 @@ public final class ReportPublisher implements Runnable {
         return bounded;
     }
 
-    /** Returns how many were left out. */
+    /** Truncates the list, and returns the number of elements removed. */
     private static int cut(ArrayNode list, int most) {
         int more = Math.max(0, list.size() - most);
         for (int left = 0; left < more; left++) {
@@ -169,7 +181,10 @@ public final class ReportPublisher implements Runnable {
         return more;
     }
 
-    /** Two companions never share a data folder. */
+    /**
+     * Returns the API path of the report's key. It is unique, because controllers on the same node
+     * cannot share a data directory.
+     */
     private String key() {
         return UrlQuery.path("/v1/kv/registry-haproxy/", node + dataDir.toAbsolutePath());
     }
@@ -185,10 +200,11 @@ public final class ReportPublisher implements Runnable {
     }
 
     /**
-     * Tells that no report follows; after {@link #run} has ended.
+     * Destroys the session to signal that no more reports will follow. Call this after {@link #run}
+     * has returned.
      *
-     * @param wanted whether the companion ends because somebody wants it to, so that nobody misses
-     *     its reports
+     * @param graceful whether the controller is stopping on request, in which case the report is
+     *     deleted so that it does not raise an alert
      */
     public void withdraw(boolean wanted) {
         if (!session.isEmpty()) {
@@ -199,7 +215,9 @@ public final class ReportPublisher implements Runnable {
                 }
                 put(agent, "/v1/session/destroy/" + session, new byte[0]);
             } catch (IOException e) {
-                LOG.debug("the report ends with its session: {}", e.toString());
+                LOG.debug(
+                        "failed to withdraw status report, its session will expire: error=\"{}\"",
+                        e.toString());
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             }

@@ -64,7 +64,10 @@ final class RequestForwarding {
             return PREFIX + (isIpv6 ? "ipv6" : "main") + (waits ? "-sticky" : "");
         }
 
-        /** In HTTP mode, HAProxy does not delay a request that it has received completely. */
+        /**
+         * Returns TCP for a frontend that delays requests, because in HTTP mode HAProxy does not
+         * delay a request that it has received completely.
+         */
         Mode mode() {
             return waits ? Mode.TCP : Mode.HTTP;
         }
@@ -75,8 +78,10 @@ final class RequestForwarding {
     private final List<Frontend> frontends;
 
     /**
+     * Determines the internal frontends that a configuration needs.
+     *
      * @param sections the backends of all services
-     * @param configText all text that HAProxy reads
+     * @param configText the configuration from all files that HAProxy loads
      */
     RequestForwarding(Collection<BackendSection> sections, String configText) {
         List<BackendSection> forwarding =
@@ -91,7 +96,9 @@ final class RequestForwarding {
     }
 
     /**
-     * Unlike {@code http-request redirect}, {@code redirect} cannot be skipped in the second pass.
+     * Returns whether a backend's requests can be forwarded. It must use HTTP and have no {@code
+     * redirect} directive, which, unlike {@code http-request redirect}, cannot be skipped in the
+     * second pass.
      */
     private static boolean appliesTo(BackendSection section) {
         return section.isHttp() && !section.has("redirect");
@@ -234,7 +241,8 @@ final class RequestForwarding {
     /** Returns the directives of an internal frontend, other than its mode and address. */
     List<String> frontendLines(Frontend frontend) {
         List<String> lines = new ArrayList<>(lenientOptions);
-        // The exception of a frontend also applies to the same option in the backend.
+        // An "except" network on the frontend also applies to the same option in the backend, so
+        // the header is not added twice.
         String everyClient = frontend.isIpv6() ? "::/0" : "0.0.0.0/0";
         headerOptions.forEach(option -> lines.add(option + " except " + everyClient));
         if (frontend.waits()) {

@@ -18,12 +18,11 @@ import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.SlotChange;
 
 /**
- * Which backend a request of a shared frontend goes to: one map file per frontend, from host and
- * path to backend. HAProxy reads the file when it starts; in a running one the entries are changed
- * through its socket, so a route is never a reload.
+ * The routing tables of the shared frontends: one HAProxy map file for each frontend, from host and
+ * path to backend. HAProxy reads the file at startup, and later changes are applied through the
+ * runtime API, so changing a route does not require a reload.
  *
- * @param files entries by map file. Shape of a key: the host and the path with a slash at its end,
- *     so that the longest prefix found is one of whole segments
+ * @param files the entries of each map file, with keys as described in {@link Route#keys}
  */
 public record RouteMaps(Map<Path, Map<String, String>> files) {
     private static final Pattern NOTHING = Pattern.compile("");
@@ -45,9 +44,9 @@ public record RouteMaps(Map<Path, Map<String, String>> files) {
     }
 
     /**
-     * Puts the files in place, where they are not what they should be.
+     * Writes the map files whose contents have changed.
      *
-     * @param configFile HAProxy's, which reads these files as the same user
+     * @param configFile HAProxy's configuration file, whose owner and permissions the map files get
      */
     public void save(Path configFile) throws IOException {
         for (var file : files.entrySet()) {
@@ -58,8 +57,8 @@ public record RouteMaps(Map<Path, Map<String, String>> files) {
     }
 
     /**
-     * What brings the running process from its entries to these. An entry for a backend that it
-     * does not have yet waits for the reload that brings it.
+     * Returns the changes that bring the maps of the running HAProxy up to date. A route to a
+     * backend that is not in {@code backends} is deferred until a reload has added the backend.
      */
     public List<SlotChange> changes(RuntimeApi.Session session, Set<String> backends)
             throws IOException {
@@ -83,7 +82,7 @@ public record RouteMaps(Map<Path, Map<String, String>> files) {
         return changes;
     }
 
-    /** Shape of a line: an address in memory, the key, the value. */
+    /** Parses the output of {@code show map}. Each line has a memory address, a key and a value. */
     private static Map<String, String> entries(String reply) {
         Map<String, String> entries = new TreeMap<>();
         for (String line : reply.split("\n")) {
@@ -97,7 +96,7 @@ public record RouteMaps(Map<Path, Map<String, String>> files) {
 
     private static SlotChange change(String verb, Path file, String entry) {
         return new SlotChange(
-                "route " + verb + " " + entry,
+                "changed route: action=%s entry=\"%s\"".formatted(verb, entry),
                 List.of(new SlotChange.Command(verb + " map " + file + " " + entry, NOTHING)));
     }
 }

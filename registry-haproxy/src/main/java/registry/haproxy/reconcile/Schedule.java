@@ -6,24 +6,27 @@ import java.util.Map;
 import java.util.function.LongSupplier;
 
 /**
- * When the engine looks at HAProxy, for how long it waits for answers, and when HAProxy is reloaded
- * because of what it refuses. Owned by the engine's thread.
+ * The timers of the reconciler: when to poll HAProxy, how long to wait for the registry, and when a
+ * persistent error justifies a reload. Confined to the reconciler thread.
  */
 final class Schedule {
-    /** Between looks at everything. */
     static final Duration FULL = Duration.ofSeconds(1);
 
-    /** Between looks at the servers, and before the next look at everything after a change. */
+    /**
+     * The interval between polls of the servers, and the delay of the next full pass after a
+     * change.
+     */
     static final Duration SERVERS = Duration.ofMillis(250);
 
-    /** While something is on its way. */
+    /** The delay between passes while a start, a reload or a multi-step change is in progress. */
     static final Duration RETRY = Duration.ofMillis(100);
 
     private static final Duration LONGEST = Duration.ofSeconds(3);
 
     /**
-     * Between checks for a change while idle. The first failed check of a server ends the idle
-     * state, so the engine is usually back at its normal pace when the server is marked as down.
+     * The interval between checks for a change while idle. The first failed health check of a
+     * server ends the idle state, so polling is usually back at its normal rate by the time the
+     * server is marked as down.
      */
     static final Duration IDLE_INTERVAL = Duration.ofMillis(500);
 
@@ -34,7 +37,10 @@ final class Schedule {
     private static final Duration NEWER_ANSWERS = Duration.ofSeconds(1);
     private static final Duration GONE = Duration.ofSeconds(2);
 
-    /** Most refusals are over by then; the next reload for the same one comes much later. */
+    /**
+     * How long an error must persist before it causes a reload. Most errors resolve themselves
+     * sooner.
+     */
     private static final Duration REFUSED = Duration.ofSeconds(3);
 
     private static final Duration REFUSED_STILL = Duration.ofMinutes(10);
@@ -66,7 +72,7 @@ final class Schedule {
         return nanoTime.getAsLong() + pause.toNanos();
     }
 
-    /** Nanoseconds until the next look. */
+    /** Returns the time until the next pass is due, or 0 if it is overdue. */
     long pause() {
         long now = nanoTime.getAsLong();
         long untilLook = Math.min(nextFull - now, nextServers - now);
@@ -132,15 +138,15 @@ final class Schedule {
     }
 
     /**
-     * Thousands of servers take tens of milliseconds to list: at most a fiftieth of the time goes
-     * into that.
+     * Extends a delay so that polling takes at most 2% of the time, up to {@link
+     * #MAX_POLL_INTERVAL}. HAProxy needs tens of milliseconds to list thousands of servers.
      */
     private Duration gentle(Duration pause) {
         long nanos = Math.min(lookTook * 50, LONGEST.toNanos());
         return Duration.ofNanos(Math.max(pause.toNanos(), nanos));
     }
 
-    /** Notes how many nanoseconds the last look took. */
+    /** Records how long the last poll took, in nanoseconds. */
     void looked(long nanos) {
         lookTook = nanos;
     }
@@ -149,14 +155,14 @@ final class Schedule {
         lookTook += nanos;
     }
 
-    /** Whether the certificates are due, which they are not again for a while then. */
+    /** Returns whether a certificate check is due, and if so, schedules the next one. */
     boolean takeCertificates() {
         boolean due = isPast(nextCertificates);
         nextCertificates = due ? after(CERTIFICATES) : nextCertificates;
         return due;
     }
 
-    /** There is another input, to be followed at once. */
+    /** Records a configuration change, which makes a full pass due immediately. */
     void replaced() {
         inputAt = nanoTime.getAsLong();
         activeAt = inputAt;
@@ -165,15 +171,15 @@ final class Schedule {
     }
 
     /**
-     * Whether the registry has had its time to answer for the present input.
+     * Returns whether the wait for the registry after the last configuration change has timed out.
      *
-     * @param isKnown whether earlier answers are there
+     * @param isKnown whether the instances are cached, in which case the timeout is shorter
      */
     boolean hasWaitedForRegistry(boolean isKnown) {
         return isPast(inputAt + (isKnown ? NEWER_ANSWERS : FIRST_ANSWERS).toNanos());
     }
 
-    /** HAProxy has answered, or only just starts. */
+    /** Records that HAProxy has responded or is just starting. */
     void answered() {
         answeredAt = nanoTime.getAsLong();
     }
@@ -182,7 +188,10 @@ final class Schedule {
         return isPast(answeredAt + GONE.toNanos());
     }
 
-    /** Whether HAProxy has refused this for so long that a reload may help, which is begun then. */
+    /**
+     * Records an error, and returns whether it has persisted long enough to justify a reload. For
+     * the same error, returns true at most once every {@link #ERROR_RELOAD_INTERVAL}.
+     */
     boolean takeReload(String refusal) {
         boolean due = isPast(reloads.computeIfAbsent(refusal, _ -> after(REFUSED)));
         if (due) {

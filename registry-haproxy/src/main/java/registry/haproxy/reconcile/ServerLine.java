@@ -7,25 +7,32 @@ import registry.haproxy.config.ControllerConfig.CheckType;
 import registry.haproxy.config.ControllerConfig.ServerTls;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
-/** What the configuration and the runtime API say of one server. */
+/** The formatting of {@code server} lines and their options. */
 final class ServerLine {
     private ServerLine() {}
 
-    /** The line of a server; without a member it is kept free for one. */
+    /**
+     * Returns a {@code server} line without the shared options. An empty {@code instance} produces
+     * a disabled placeholder.
+     */
     static String of(String name, int id, Optional<DesiredServer> member) {
         String server = "server " + name + " ";
         if (member.isEmpty()) {
             return server + Endpoint.UNUSED + " id " + id + " disabled";
         }
-        // A server line can't say "drain", but a server with weight 0 gets no new requests either.
+        // A server line has no drain option, but a server with weight 0 also gets no new requests.
         int weight = member.get().draining() ? 0 : member.get().weight();
         return server + member.get().endpoint() + " id " + id + " weight " + weight;
     }
 
-    /** All that holds for each server of the service alike, with a blank before each option. */
+    /**
+     * Returns the service's options for passive checks and TLS, followed by its {@code
+     * server_options}, each preceded by a space.
+     */
     static String options(ServiceConfig service) {
         String more = service.serverOptions().isEmpty() ? "" : " " + service.serverOptions();
-        // With a backup no request has to wait until the checks have found all servers dead.
+        // If there is a backup, mark a server as down at its first connection error, so that
+        // failover does not wait for health checks.
         boolean watched = service.standby() != null && service.check().type() != CheckType.NONE;
         String observe = watched ? " observe layer4 error-limit 1 on-error mark-down" : "";
         return observe + tls(service) + more;

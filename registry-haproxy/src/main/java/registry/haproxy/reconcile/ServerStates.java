@@ -27,7 +27,10 @@ import registry.haproxy.runtime.SlotChange;
  * <p>Not thread-safe.
  */
 final class ServerStates {
-    /** The optional columns are omitted, because they would override the configuration. */
+    /**
+     * The header of a state file. The optional columns are omitted, because they would override the
+     * configuration.
+     */
     static final String HEADER =
             """
             1
@@ -102,7 +105,7 @@ final class ServerStates {
                 }
                 DesiredServer member = server.member().get();
                 Slot slot = known.get(member.endpoint());
-                // Without a check, nothing would bring a server back that is saved as down.
+                // Without a health check, a server that is saved as down would never come back up.
                 if (slot == null ? startsDown : slot.isUp() || check.isChecked()) {
                     appendLine(
                             out, service.key(), server, member, slot, renderer.forbidsWarnings());
@@ -132,6 +135,8 @@ final class ServerStates {
     }
 
     /**
+     * Appends the line for one server.
+     *
      * @param slot the last known state, or null for a server that must wait for its first check
      */
     private static void appendLine(

@@ -15,13 +15,13 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.Slot;
 
 /**
- * The number of slots of each backend, and which instance is in which slot in the file. Owned by
- * the engine's thread.
+ * The number of server slots in each backend, and the assignment of instances to slots in the
+ * configuration file. Confined to the reconciler thread.
  */
 public final class SlotLayout {
     private static final int LEAST = 8;
 
-    /** The most servers of a backend. */
+    /** The maximum number of servers in a backend. */
     static final int MOST = 4096;
 
     private final DesiredState desired;
@@ -31,7 +31,10 @@ public final class SlotLayout {
         this.desired = desired;
     }
 
-    /** Takes over the slots that the running process has: fewer would be a reload for nothing. */
+    /**
+     * Adopts the slot counts of the running HAProxy if they are larger, because shrinking a backend
+     * would cause a needless reload.
+     */
     public void observe(List<ServiceConfig> services, Map<String, List<Slot>> actual) {
         for (ServiceConfig service : services) {
             List<Slot> slots = actual.get(service.key());
@@ -42,8 +45,8 @@ public final class SlotLayout {
     }
 
     /**
-     * Requests more slots, unless an earlier request is still open. Returns whether there can be
-     * more.
+     * Increases the number of slots, unless an earlier increase has not been loaded yet. Returns
+     * false if the backend is already at the maximum.
      */
     boolean grow(ServiceConfig service, int present) {
         if (present >= MOST) {
@@ -68,7 +71,7 @@ public final class SlotLayout {
         int members = members(service);
         int least = service.slots() > 0 ? service.slots() : Math.max(LEAST, members * 2);
         int count = Math.min(MOST, Math.max(least, members));
-        // A guess made before the first answer is not held on to.
+        // Do not store a count that was chosen while no instances were known.
         if (members > 0) {
             counts.put(service.key(), count);
         }
@@ -81,13 +84,15 @@ public final class SlotLayout {
 
     public Map<String, Integer> counts(List<ServiceConfig> services) {
         Map<String, Integer> all = new LinkedHashMap<>();
-        // Dynamic servers come and go without a reload: their number is no part of the structure.
+        // Dynamic servers are added and removed without a reload, so their number is not part of
+        // the structure.
         services.forEach(service -> all.put(service.key(), service.dynamic() ? 0 : count(service)));
         return all;
     }
 
     /**
-     * An instance in service keeps its slot of the running process; other instances take free ones.
+     * Assigns the instances of each service to slots. An instance that is in service keeps the slot
+     * that it has in the running HAProxy, and the others get free slots.
      */
     public Map<String, List<Optional<DesiredServer>>> places(
             List<ServiceConfig> services, Map<String, List<Slot>> actual) {
@@ -116,7 +121,7 @@ public final class SlotLayout {
             if (at >= count || !slot.isInService() || slot.isUnused()) {
                 continue;
             }
-            // The registry has not answered for this service yet, so HAProxy's own state stays.
+            // If the service's instances are not known yet, keep the server as HAProxy has it.
             DesiredServer member =
                     members.isPresent() ? left.remove(slot.endpoint()) : slot.asMember();
             places.set(at, Optional.ofNullable(member));

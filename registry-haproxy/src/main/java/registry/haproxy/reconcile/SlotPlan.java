@@ -26,12 +26,13 @@ import registry.haproxy.runtime.SlotChange;
 import registry.haproxy.runtime.Statistics;
 
 /**
- * The changes from what a backend serves to what it should serve.
+ * The changes that make the servers of one backend match the desired instances.
  *
- * @param outs first, in all backends
- * @param ins with outs at their end if the backend would be empty otherwise
- * @param frees last
- * @param unplaced members without a slot
+ * @param removals the changes that take servers out of load balancing; applied first
+ * @param additions the changes that add or update servers; followed by the removals if the backend
+ *     would otherwise be left without a usable server
+ * @param cleanups the changes that close remaining connections and free slots; applied last
+ * @param unplaced the instances for which there is no free slot
  */
 public record SlotPlan(
         ServiceConfig service,
@@ -39,12 +40,13 @@ public record SlotPlan(
         List<SlotChange> ins,
         List<SlotChange> frees,
         List<DesiredServer> unplaced) {
-    // An instance that flaps finds its old slot, needing one command in place of four.
+    // A slot keeps its address for this long, so that restoring a flapping instance takes one
+    // command instead of four.
     private static final long LINGER_SECONDS = 2;
 
     /**
-     * Plans for the backends that HAProxy has. Where the registry has not answered for a service
-     * yet, HAProxy's own state stays.
+     * Returns a plan for each service whose backend is in {@code actual}. Services whose instances
+     * are not known yet are skipped, so their servers stay unchanged.
      */
     public static List<SlotPlan> all(
             ConfigRenderer renderer,
@@ -53,7 +55,8 @@ public record SlotPlan(
             RuntimeApi.Session session) {
         List<SlotPlan> plans = new ArrayList<>();
         Predicate<Slot> isConnected = Statistics.isConnected(session);
-        // Before, deleting a server could end HAProxy. There the next reload leaves them out.
+        // Deleting a server can crash older versions. There, the server stays until the next
+        // reload.
         boolean canDelete = renderer.isAtLeast("3.0.6");
         for (ServiceConfig service : renderer.config().services()) {
             List<Slot> slots = actual.get(service.key());
@@ -111,13 +114,17 @@ public record SlotPlan(
         return outs.isEmpty() && ins.isEmpty() && frees.isEmpty() && unplaced.isEmpty();
     }
 
-    /** Whether members without a slot may find one in the next pass. */
+    /**
+     * Returns whether this plan removes servers whose slots the unplaced instances may get in the
+     * next pass.
+     */
     boolean isMakingRoom() {
         return !unplaced.isEmpty() && !outs.isEmpty();
     }
 
     /**
-     * Outs of all services first: a server that fails requests is worse than one that is missing.
+     * Returns the changes of all plans in the order to apply them. All removals come first, because
+     * a server that fails requests is worse than one that is missing.
      */
     public static List<SlotChange> changes(List<SlotPlan> plans) {
         return Stream.<Function<SlotPlan, List<SlotChange>>>of(
@@ -127,13 +134,15 @@ public record SlotPlan(
     }
 
     /**
-     * @param options of servers that are added
-     * @param canDelete whether servers that were added may be deleted
-     * @param members no two with the same endpoint
-     * @param expired instances that have had their time to drain: what they still have is ended
-     * @param slots as HAProxy reports them now
-     * @param isConnected whether anybody is still connected to a slot; asked only about slots that
-     *     are out of service
+     * Computes the plan for one backend.
+     *
+     * @param options the options for dynamic servers
+     * @param canDelete whether dynamic servers may be deleted
+     * @param instances the desired instances, with distinct endpoints
+     * @param expired the instances whose drain time has passed; their connections are closed
+     * @param slots the servers as HAProxy currently reports them
+     * @param isConnected whether a server still has connections; called only for servers that are
+     *     out of service
      */
     static SlotPlan of(
             ServiceConfig service,
@@ -183,9 +192,9 @@ public record SlotPlan(
                 plan.frees.add(SlotChange.shutdown(service.key(), slot));
             }
         }
-        // Unused ones first, then the one that left first: it is the least likely to come back.
-        // A slot keeps the check status of its previous address, so one without a failure is
-        // better.
+        // Prefer unused slots, and then those that have been idle longest, whose instances are
+        // least likely to return. A slot keeps the check status of its previous address, so break
+        // ties in favor of one without a failed check.
         idle.sort(
                 Comparator.comparingLong((Slot slot) ->
                                 slot.isUnused() ? Long.MIN_VALUE : -slot.sinceChange())
@@ -220,7 +229,8 @@ public record SlotPlan(
                 && !service.singleWriter()
                 && plan.unplaced.isEmpty()
                 && !hasUsableServer) {
-            // Not a moment without any: these outs wait for their successors.
+            // Remove the old servers only after adding the new ones, so that the backend is never
+            // empty.
             plan.ins.addAll(plan.outs);
             plan.outs.clear();
         }
@@ -238,8 +248,8 @@ public record SlotPlan(
     }
 
     /**
-     * For each wanted endpoint that has slots already, the one to keep: one in service before one
-     * that is not.
+     * Returns the slot to keep for each desired endpoint that already has one. A slot that is in
+     * service is preferred.
      */
     private static Map<Endpoint, Slot> homes(List<Slot> slots, Set<Endpoint> wanted) {
         Map<Endpoint, Slot> homes = new HashMap<>();

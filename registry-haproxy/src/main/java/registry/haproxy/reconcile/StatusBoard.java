@@ -23,9 +23,10 @@ import registry.haproxy.runtime.ErrorRateTracker;
 import registry.haproxy.runtime.Slot;
 
 /**
- * Makes the report of a running companion after each look at HAProxy: the same JSON for its data
- * folder, the registry, the metrics and the commands. docs/reference/haproxy.md describes it. Owned
- * by the engine's thread.
+ * The controller's status report. The same JSON document is used for {@code status.json} in the
+ * data directory, the report in the registry, the metrics and the {@code status} command. The
+ * format is described in {@code docs/reference/haproxy.md}. Confined to the reconciler thread,
+ * except where noted.
  */
 public final class StatusBoard {
     private static final String FILE = "status.json";
@@ -42,7 +43,7 @@ public final class StatusBoard {
         this.file = dataDir.resolve(FILE);
     }
 
-    /** The last report of the companion with this data folder; empty when none has run. */
+    /** Reads the last report from a data directory. Returns an empty object if there is none. */
     public static JsonNode read(Path dataDir) throws IOException {
         Path file = dataDir.resolve(FILE);
         return Files.exists(file)
@@ -51,9 +52,9 @@ public final class StatusBoard {
     }
 
     /**
-     * Notes trouble that lasts; returns whether it is news.
+     * Records a current problem, and returns whether it differs from the previous one.
      *
-     * @param serving whether HAProxy serves requests all the same
+     * @param serving whether HAProxy is still serving requests
      */
     boolean trouble(String what, boolean serving) {
         state.put("serving", serving).put("errors", state.path("errors").asLong() + 1);
@@ -66,19 +67,19 @@ public final class StatusBoard {
         return news;
     }
 
-    /** Notes that nothing is wrong now; returns whether that is news. */
+    /** Clears the current problem, and returns whether there was one. */
     boolean fine() {
         boolean news = problem() != null;
         state.putNull("problem").putNull("problemSince").put("serving", true);
         return news;
     }
 
-    /** Notes a change made through HAProxy's socket. */
+    /** Counts a change made through the runtime API. */
     void changed() {
         state.put("changes", state.path("changes").asLong() + 1);
     }
 
-    /** Notes which certificates have expired or will do so soon, and when. */
+    /** Records the expiration times of the certificates that have expired or will expire soon. */
     void expiringCertificates(Map<String, Instant> certificates) {
         ObjectNode ends = state.putObject("expiringCertificates");
         certificates.forEach((file, end) -> ends.put(file, end.toString()));
@@ -88,16 +89,17 @@ public final class StatusBoard {
         return state.path("problem").textValue();
     }
 
-    /** The report of the last look, which must not be changed; for any thread. */
+    /**
+     * Returns the latest report, which the caller must not modify. May be called from any thread.
+     */
     public JsonNode latest() {
         return latest;
     }
 
     /**
-     * Updates the report. Returns whether it has changed.
+     * Updates the report, and returns whether it has changed.
      *
-     * @param actual the slots of each backend, as HAProxy reported them last
-     * @param failed as HAProxy counted them last
+     * @param actual the servers of each backend, as HAProxy last reported them
      */
     boolean update(
             ControllerConfig config,
@@ -150,10 +152,10 @@ public final class StatusBoard {
     }
 
     /**
-     * What HAProxy does with one service: how many servers are up, down and drained, each server
-     * with which it differs from the catalogue, and what clients notice.
+     * Returns the report for one service: the number of servers that are up, down and drained, the
+     * differences between HAProxy and the catalog, and the error rate.
      *
-     * @param slots of its backend, as HAProxy reported them last
+     * @param slots the servers of the service's backend, as HAProxy last reported them
      */
     static ObjectNode of(
             ServiceConfig service,

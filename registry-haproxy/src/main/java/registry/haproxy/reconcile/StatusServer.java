@@ -15,7 +15,9 @@ import java.util.concurrent.Executors;
 import registry.common.client.BrowserDetector;
 import registry.common.os.TextFiles;
 
-/** {@code /metrics} for Prometheus, over the board's latest state. */
+/**
+ * An HTTP server that exposes the latest status report as Prometheus metrics at {@code /metrics}.
+ */
 public final class StatusServer implements AutoCloseable {
     /** A line of {@code metrics.txt}, whose header describes the columns. */
     private record Metric(String name, String type, boolean perService, String help, String field) {
@@ -43,14 +45,17 @@ public final class StatusServer implements AutoCloseable {
             var resolved = new InetSocketAddress(address.getHostString(), address.getPort());
             server = HttpServer.create(resolved, 0);
         } catch (IOException e) {
-            throw new IOException("listen: " + address + ": " + e.getMessage(), e);
+            throw new IOException("failed to listen on " + address + ": " + e.getMessage(), e);
         }
         server.setExecutor(threads);
         server.createContext("/", this::answer);
         server.start();
     }
 
-    /** A page can let a name of its own point here, which has a dot then. */
+    /**
+     * Returns whether a request may be part of a DNS rebinding attack: it comes from a browser, and
+     * its {@code Host} is a domain name with a dot.
+     */
     private static boolean isReboundPage(Headers headers) {
         String host = String.valueOf(headers.getFirst("Host")).replaceFirst(":[0-9]*$", "");
         return BrowserDetector.sent(headers::getFirst) && !host.matches("[^.]*|[0-9.]+|\\[.*]");
@@ -60,11 +65,15 @@ public final class StatusServer implements AutoCloseable {
 
     private Page page(HttpExchange exchange) {
         if (isReboundPage(exchange.getRequestHeaders())) {
-            return new Page(403, "text/plain", "browsers have to ask by IP address\n");
+            return new Page(
+                    403,
+                    "text/plain",
+                    "browser requests must use an IP address or an unqualified host name, "
+                            + "to prevent DNS rebinding\n");
         }
         return exchange.getRequestURI().getPath().equals("/metrics")
                 ? metrics(board.latest())
-                : new Page(404, "text/plain", "not found: /metrics is here\n");
+                : new Page(404, "text/plain", "not found; metrics are at /metrics\n");
     }
 
     private void answer(HttpExchange exchange) throws IOException {
@@ -80,7 +89,10 @@ public final class StatusServer implements AutoCloseable {
         }
     }
 
-    /** A service key contains only plain characters, so labels need no escapes. */
+    /**
+     * Formats the metrics. Labels need no escaping, because service keys contain no special
+     * characters.
+     */
     private Page metrics(JsonNode state) {
         var out = new StringBuilder();
         for (Metric metric : METRICS) {

@@ -12,9 +12,10 @@ import registry.haproxy.runtime.SlotChange;
 import registry.haproxy.runtime.Statistics;
 
 /**
- * Decides when running requests are cut before {@code drain} ends, so that HAProxy can retry them
- * on another server. A check timeout alone may only mean that the instance is busy, and a critical
- * instance that still responds may be finishing its requests, so both conditions are required.
+ * The rule for aborting requests before {@code drain} ends, so that HAProxy can retry them on
+ * another server. It requires both a check timeout in HAProxy and a critical status in the
+ * registry. A timeout alone may only mean that the instance is busy, and a critical instance that
+ * still responds may be finishing its requests.
  */
 final class UnresponsiveServers {
     private UnresponsiveServers() {}

@@ -95,7 +95,8 @@ final class WriterHandover {
 
     /** Returns the streams of the service that use an instance or have yet to choose one. */
     private static List<String> streams(Session worker, String backend) throws IOException {
-        // Unlike "show sess", an error reply to this command is not mistaken for an empty list.
+        // This command fails on an error reply, which in "show sess" would look like an empty
+        // list.
         Set<String> servers =
                 Slot.parse(worker.send("show servers state"))
                         .getOrDefault(backend, List.of())

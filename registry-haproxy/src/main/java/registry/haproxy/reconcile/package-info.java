@@ -1,4 +1,4 @@
-/** Brings HAProxy from what it serves to what it should serve, and reports it. */
+/** The control loop that keeps HAProxy in sync with the desired state, and its status reporting. */
 @NullMarked
 package registry.haproxy.reconcile;
 

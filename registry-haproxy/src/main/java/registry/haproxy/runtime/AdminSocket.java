@@ -7,11 +7,13 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Chooses the socket through which servers are changed, which needs {@code level admin}.
+ * The choice of the runtime API socket through which servers are changed, which requires {@code
+ * level admin}.
  *
  * <p>The user's configuration may bind the configured socket at a lower level, as Red Hat's does.
- * Raising that level would give every reader of the statistics full control, and of two lines for
- * the same path either may win. So that line stays as it is, and a second socket is used.
+ * Raising that level would give every reader of the statistics full control, and if two lines bind
+ * the same path, either may take effect. The user's line is therefore left unchanged, and a second
+ * socket is added.
  */
 public final class AdminSocket {
     private AdminSocket() {}

@@ -13,7 +13,10 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** The certificates that HAProxy uses. Source: haproxy 2.6 management guide, 9.3 */
+/**
+ * Queries about the TLS certificates that HAProxy has loaded. See section 9.3 of the HAProxy 2.6
+ * management guide.
+ */
 public final class Certificates {
     private static final String END = "notAfter: ";
     private static final DateTimeFormatter TIME =
@@ -26,9 +29,10 @@ public final class Certificates {
     private Certificates() {}
 
     /**
-     * Whether a certificate has changed since HAProxy was loaded, or its folder has another one.
+     * Returns whether a certificate, CA or CRL file, or a certificate directory, has changed on
+     * disk since the worker started.
      *
-     * @param text of the configuration
+     * @param configText the HAProxy configuration, which is searched for absolute paths
      */
     public static boolean haveChanged(String text, RuntimeApi.Session session) throws IOException {
         Instant loaded = Instant.now().minusSeconds(session.info("Uptime_sec") + 1);
@@ -38,7 +42,10 @@ public final class Certificates {
                 .anyMatch(file -> changedAt(file).isAfter(loaded));
     }
 
-    /** Also when the file was moved here, and is older itself. */
+    /**
+     * Returns the file's ctime, or {@link Instant#MIN} if it is unavailable. Unlike mtime, ctime
+     * also changes when an older file is moved into place.
+     */
     private static Instant changedAt(String file) {
         try {
             return ((FileTime) Files.getAttribute(Path.of(file), "unix:ctime")).toInstant();
@@ -47,12 +54,16 @@ public final class Certificates {
         }
     }
 
-    /** Those that end before a time, by file. */
+    /**
+     * Returns the expiration time of each loaded certificate that expires before {@code time}, by
+     * file name.
+     */
     public static SortedMap<String, Instant> endingBefore(Instant time, RuntimeApi.Session session)
             throws IOException {
         var ending = new TreeMap<String, Instant>();
         for (String file : session.send("show ssl cert").lines().toList()) {
-            // Others can't be asked for; a star begins a change that is not finished.
+            // Skip names that are unsafe in a command, and uncommitted transactions, which start
+            // with an asterisk.
             if (file.matches("/[!-~&&[^;]]*")) {
                 session.send("show ssl cert " + file)
                         .lines()

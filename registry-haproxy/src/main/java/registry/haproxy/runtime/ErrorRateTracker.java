@@ -11,21 +11,22 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Requests of the last seconds that got an error or no answer, whatever the checks say. For one
- * thread. Source: haproxy 2.6 management guide, 9.1
+ * The rate of requests that failed or got no response in the last 10 seconds, independent of health
+ * check results. The counters are described in section 9.1 of the HAProxy 2.6 management guide. Not
+ * thread-safe.
  */
 public final class ErrorRateTracker {
     private static final long WINDOW_NANOS = Duration.ofSeconds(10).toNanos();
 
-    /** Fewer are an accident. */
+    /** The number of failures below which they are ignored as noise. */
     private static final int FEW = 3;
 
     private static final String BACKEND = "BACKEND";
 
-    /** What HAProxy has counted since its start. */
+    /** HAProxy's cumulative counters for one backend or server at one point in time. */
     private record Count(long at, long asked, long answered, long errors) {}
 
-    /** The oldest first, by backend and server. */
+    /** The samples in the window, oldest first, by backend and server. */
     private final Map<String, Map<String, List<Count>>> counts = new HashMap<>();
 
     /** The sum of all backend counters, and when it last changed. */
@@ -33,13 +34,17 @@ public final class ErrorRateTracker {
 
     private long totalChangedAt;
 
-    /** Takes new counts, about once a second. */
+    /**
+     * Samples HAProxy's counters. Call this about once a second.
+     *
+     * @param now the current {@link System#nanoTime} value
+     */
     public void look(RuntimeApi.Session session, long now) throws IOException {
         if (hasRecentTraffic(session, now)) {
             readCounts(session, now);
             return;
         }
-        // The rows of the servers are expensive to read, and their counters have not changed.
+        // Server rows are expensive to read, and without traffic their counters have not changed.
         for (Map<String, List<Count>> backend : counts.values()) {
             for (List<Count> seen : backend.values()) {
                 Count last = seen.getLast();
@@ -64,13 +69,14 @@ public final class ErrorRateTracker {
     private void readCounts(RuntimeApi.Session session, long now) throws IOException {
         for (Map<String, String> row : Statistics.rows(session, -1, BACKENDS | SERVERS)) {
             String name = row.getOrDefault("svname", "");
-            // Most prepared servers are not in use.
+            // Skip servers in maintenance, which include the many unused slots.
             if (row.getOrDefault("status", "").startsWith("MAINT")) {
                 continue;
             }
             long asked = Statistics.count(row, "stot");
             boolean http = !row.getOrDefault("req_tot", "").isEmpty();
-            // A server's errors may end in a retry; a backend's answers are what clients get.
+            // A server error may be hidden by a retry. The backend's responses are what clients
+            // see.
             long errors =
                     http && name.equals(BACKEND)
                             ? Statistics.count(row, "hrsp_5xx")
@@ -79,14 +85,17 @@ public final class ErrorRateTracker {
             List<Count> seen =
                     counts.computeIfAbsent(row.getOrDefault("pxname", ""), _ -> new HashMap<>())
                             .computeIfAbsent(name, _ -> new ArrayList<>());
-            // After a reload HAProxy counts from 0.
+            // Also drop the samples from before a reload, which resets the counters.
             seen.removeIf(count -> now - count.at() > WINDOW_NANOS || count.asked() > asked);
             seen.add(new Count(now, asked, answered, errors));
         }
         counts.values().forEach(rows -> rows.values().removeIf(seen -> seen.getLast().at() != now));
     }
 
-    /** Percent of a backend's requests that failed, rounded down to tens. */
+    /**
+     * Returns the percentage of a backend's requests that failed, rounded down to a multiple of 10.
+     * Returns 0 for fewer than three failures.
+     */
     public int percent(String backend) {
         long asked = 1;
         long failed = 0;
@@ -103,7 +112,9 @@ public final class ErrorRateTracker {
         return failed < FEW ? 0 : (int) Math.min(10, 10 * failed / asked) * 10;
     }
 
-    /** Whether a server gave errors or no answers. */
+    /**
+     * Returns whether a server had at least three errors in the window or has stopped responding.
+     */
     public boolean isFailing(String backend, String server) {
         List<Count> seen = counts.getOrDefault(backend, Map.of()).getOrDefault(server, List.of());
         return !seen.isEmpty() && (errors(seen) >= FEW || isStuck(seen));
@@ -113,7 +124,10 @@ public final class ErrorRateTracker {
         return seen.getLast().errors() - seen.getFirst().errors();
     }
 
-    /** Requests came more than half of the time ago, and none has been answered since. */
+    /**
+     * Returns whether several requests arrived more than half a window ago and there has been no
+     * response in the whole window.
+     */
     private static boolean isStuck(List<Count> seen) {
         Count first = seen.getFirst();
         Count last = seen.getLast();

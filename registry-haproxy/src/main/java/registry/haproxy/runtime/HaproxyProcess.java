@@ -19,19 +19,25 @@ import registry.common.os.HostEnvironment;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 
 /**
- * HAProxy as a child process in master-worker mode: started when it does not run, and started again
- * when it ends. A process that an earlier companion left running is taken over. Owned by the
- * engine's thread, except {@link #close}.
+ * A supervisor for HAProxy as a child process in master-worker mode. It starts HAProxy, restarts it
+ * when it exits, and adopts a process that a previous controller left running. Used by the
+ * reconciler thread; {@link #close} may be called from any thread.
  */
 public final class HaproxyProcess implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HaproxyProcess.class);
 
-    /** Between two starts: one that fails at once will most likely fail again. */
+    /**
+     * The minimum time between starts, because a start that fails immediately will probably fail
+     * again.
+     */
     private static final Duration APART = Duration.ofSeconds(1);
 
     private static final Duration STOP = Duration.ofSeconds(5);
 
-    /** A second HAProxy must not be started beside a busy one. */
+    /**
+     * The timeout for finding a running master. It is generous, so that a second HAProxy is not
+     * started next to a busy one.
+     */
     private static final Duration PATIENCE = Duration.ofSeconds(5);
 
     private final HaproxyConfig haproxy;
@@ -57,12 +63,15 @@ public final class HaproxyProcess implements AutoCloseable {
         Files.createDirectories(haproxy.socket().getParent());
     }
 
-    /** Whether HAProxy was started, or found running, at least once. */
+    /** Returns whether HAProxy has been started or adopted at least once. */
     public synchronized boolean hasRun() {
         return hasRun;
     }
 
-    /** Starts HAProxy unless it runs or has only just failed to. */
+    /**
+     * Starts or adopts HAProxy. Does nothing if it is running, was started less than a second ago,
+     * or this supervisor is closed.
+     */
     public synchronized void ensureRunning() throws IOException {
         ProcessHandle running = handle;
         if (closed || running != null && running.isAlive()) {
@@ -70,7 +79,7 @@ public final class HaproxyProcess implements AutoCloseable {
         }
         if (running != null) {
             handle = null;
-            LOG.warn("HAProxy pid={} has ended", running.pid());
+            LOG.warn("HAProxy exited: pid={}", running.pid());
         }
         if (System.nanoTime() - startedAt < APART.toNanos()) {
             return;
@@ -79,7 +88,7 @@ public final class HaproxyProcess implements AutoCloseable {
         if (found.isPresent()) {
             handle = found.get();
             hasRun = true;
-            LOG.info("taking over HAProxy pid={}", found.get().pid());
+            LOG.info("adopted running HAProxy: pid={}", found.get().pid());
             return;
         }
         start();
@@ -88,7 +97,7 @@ public final class HaproxyProcess implements AutoCloseable {
     @GuardedBy("this")
     private void start() throws IOException {
         String master = masterSocket + ",level,admin,mode,600";
-        // With -db it stays our child although the configuration says "daemon".
+        // With -db, HAProxy stays in the foreground even if the configuration contains "daemon".
         var command = new ArrayList<>(List.of(haproxy.binary(), "-W", "-db", "-S", master));
         haproxy.files().forEach(file -> command.addAll(List.of("-f", file.toString())));
         Process process =
@@ -100,12 +109,13 @@ public final class HaproxyProcess implements AutoCloseable {
         handle = process.toHandle();
         startedAt = System.nanoTime();
         hasRun = true;
-        LOG.info("started {} pid={}", String.join(" ", command), process.pid());
+        LOG.info(
+                "started HAProxy: command=\"{}\" pid={}", String.join(" ", command), process.pid());
     }
 
     /**
-     * The master that answers on our socket, if there is one: left over from a companion that was
-     * killed.
+     * Returns the master process that responds on the master socket, if any. One may be left over
+     * from a controller that was killed.
      */
     private Optional<ProcessHandle> running() {
         try {
@@ -115,7 +125,10 @@ public final class HaproxyProcess implements AutoCloseable {
         }
     }
 
-    /** Ends HAProxy with its workers. */
+    /**
+     * Stops HAProxy with SIGTERM. Blocks for up to five seconds, and then kills the master and its
+     * workers.
+     */
     @Override
     public void close() {
         ProcessHandle running;

@@ -7,22 +7,30 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Versions of HAProxy, which decide what a configuration may say. */
+/**
+ * Detection of the HAProxy version, which determines the directives that a configuration can use.
+ */
 public final class HaproxyVersion {
-    /** The oldest that can be used. */
+    /** The oldest supported version. */
     public static final Version OLDEST = Version.parse("2.4");
 
     private static final Pattern TEXT = Pattern.compile("(?i)version:? (\\d+(\\.\\d+)+)");
 
     private HaproxyVersion() {}
 
-    /** The first version that {@code text} names. */
+    /**
+     * Returns the first version in the output of {@code haproxy -v} or {@code show info}, or empty
+     * if there is none.
+     */
     public static Optional<Version> parse(String text) {
         Matcher found = TEXT.matcher(text);
         return found.find() ? Optional.of(Version.parse(found.group(1))) : Optional.empty();
     }
 
-    /** Asks the program; empty when it is not there, as when HAProxy has its own container. */
+    /**
+     * Runs {@code haproxy -v} and returns the version. Returns empty if the binary cannot be run,
+     * as when HAProxy is in a separate container.
+     */
     public static Optional<Version> ofProgram(String binary) {
         try {
             Process process = new ProcessBuilder(binary, "-v").redirectErrorStream(true).start();

@@ -14,24 +14,26 @@ import registry.haproxy.config.LogSanitizer;
 import registry.haproxy.runtime.RuntimeApi.Session;
 
 /**
- * HAProxy's master process, spoken to on its own socket. Source: haproxy 2.6 management guide, 9.4
+ * A client for the CLI of HAProxy's master process. See section 9.4 of the HAProxy 2.6 management
+ * guide.
  *
- * @param socket sends each command over a connection of its own
+ * @param socket a session that opens a new connection for each command
  */
 public record MasterCli(Session socket) {
     private static final Pattern ROW =
             Pattern.compile("(\\d+)\\s+(master|worker)\\s+\\S+(?: \\[failed: (\\d+)\\])?.*");
 
-    // It answers at once, unless it loads a configuration.
+    // The master responds immediately unless it is loading a configuration.
     private static final Duration PATIENCE = Duration.ofSeconds(1);
 
     /**
      * The output of {@code show proc}.
      *
-     * @param pid the master's
-     * @param failed loads that failed since the last good one
-     * @param workers PIDs of the current workers
-     * @param old PIDs of those that a reload has left to finish their connections
+     * @param pid the PID of the master
+     * @param failed the number of failed reloads since the last successful one
+     * @param workers the PIDs of the current workers
+     * @param old the PIDs of the workers that a reload has replaced and that are finishing their
+     *     connections
      */
     public record Processes(long pid, int failed, Set<Long> workers, Set<Long> old) {
         /**
@@ -52,7 +54,7 @@ public record MasterCli(Session socket) {
         }
     }
 
-    /** The master behind a socket; null for none. */
+    /** Returns a client for the master socket, or null if {@code socket} is null. */
     public static @Nullable MasterCli of(@Nullable Path socket) {
         return socket == null ? null : new MasterCli(new UnixRuntimeApi(socket, PATIENCE)::ask);
     }
@@ -80,32 +82,36 @@ public record MasterCli(Session socket) {
             }
         }
         if (pid == 0) {
-            throw new IOException("show proc answers " + LogSanitizer.quoted(reply));
+            throw new IOException(
+                    "unexpected response to \"show proc\": " + LogSanitizer.quoted(reply));
         }
         return new Processes(pid, failed, Set.copyOf(workers), Set.copyOf(old));
     }
 
-    /** A worker, also an old one. */
+    /** Returns a session that relays commands through the master to a current or old worker. */
     public Session worker(long pid) {
         return command -> socket.send("@!" + pid + " " + command);
     }
 
-    /** The first fault of the last load. HAProxy before 2.7 tells it to its own log alone. */
+    /**
+     * Returns the first error from the last configuration load. HAProxy before 2.7 writes it only
+     * to its log, in which case the result refers to that log.
+     */
     public String whyNotLoaded() throws IOException {
         return socket.send("show startup-logs")
                 .lines()
                 .filter(line -> line.startsWith("[ALERT]"))
                 .map(line -> line.replaceFirst("^[^:]*: ", ""))
                 .findFirst()
-                .orElse("its own log says why");
+                .orElse("see the HAProxy log for details");
     }
 
     /**
-     * Requests a reload. HAProxy 2.6 closes the connection instead of answering, later versions
-     * answer at the end, and a request may get lost; only the new worker shows whether it happened.
+     * Requests a reload without confirming it. HAProxy 2.6 closes the connection instead of
+     * responding, later versions respond when the reload is complete, and a request can be lost.
+     * Only the new worker shows whether the reload happened.
      *
-     * @throws IOException when the master can't be reached, which is normal while it executes
-     *     itself again
+     * @throws IOException if the master is unreachable, which is normal while it re-executes itself
      */
     public void reload() throws IOException {
         try {

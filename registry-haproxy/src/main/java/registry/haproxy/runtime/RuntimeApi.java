@@ -2,21 +2,24 @@ package registry.haproxy.runtime;
 
 import java.io.IOException;
 
-/** HAProxy's runtime API. Source: haproxy 2.6 management guide, 9.3 */
+/** A client for HAProxy's runtime API. See section 9.3 of the HAProxy 2.6 management guide. */
 public interface RuntimeApi {
-    /** A session with one HAProxy process: the same process answers until it is closed. */
+    /**
+     * Opens a session with the current worker. A direct connection stays with that process until it
+     * is closed, even across a reload.
+     */
     Session connect() throws IOException;
 
     interface Session extends AutoCloseable {
         /**
-         * Sends one command and returns its reply without the line ends around it; empty is the
-         * usual sign of success. May block.
+         * Sends one command and blocks until the reply arrives. Returns the reply without
+         * surrounding whitespace; an empty reply usually means success.
          *
-         * @throws IOException when the process is gone, silent, or hangs up
+         * @throws IOException if the process has exited, times out, or closes the connection
          */
         String send(String command) throws IOException;
 
-        /** A number of {@code show info}; 0 when it is not there. */
+        /** Returns a numeric field of {@code show info}, or 0 if the field is missing. */
         default long info(String name) throws IOException {
             String info = "\n" + send("show info") + "\n";
             String label = "\n" + name + ": ";

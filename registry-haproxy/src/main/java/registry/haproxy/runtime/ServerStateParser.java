@@ -79,12 +79,13 @@ public final class ServerStateParser {
                     }
                 } catch (IndexOutOfBoundsException | NumberFormatException e) {
                     String row = LogSanitizer.quoted(reply.substring(start, end));
-                    throw new IOException("show servers state has " + row, e);
+                    throw new IOException("malformed row in \"show servers state\": " + row, e);
                 }
             }
         }
         if (columns.isEmpty()) {
-            throw new IOException("show servers state answers " + LogSanitizer.quoted(reply));
+            throw new IOException(
+                    "unexpected response to \"show servers state\": " + LogSanitizer.quoted(reply));
         }
         return backends;
     }

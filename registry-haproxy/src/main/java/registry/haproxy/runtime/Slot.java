@@ -9,15 +9,17 @@ import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
 
 /**
- * A server of a backend as the running HAProxy reports it.
+ * A server of a backend, as reported by {@code show servers state}.
  *
- * @param backendId the number of the backend: its name may be that of a frontend too
- * @param id prepared servers have theirs from 1, others from {@link #ADDED}
- * @param admin the mask of administrative states
- * @param operational 0 is down
- * @param sinceChange seconds in the present state
- * @param checkStatus what the last check met; stays what it was in maintenance
- * @param agent the state of its {@code agent-check}
+ * @param backendId the numeric ID of the backend, which is needed because a frontend may have the
+ *     same name
+ * @param id the server ID; preallocated slots start at 1, and dynamic servers are above {@link
+ *     #DYNAMIC_ID_BASE}
+ * @param admin the {@code srv_admin_state} bit mask
+ * @param operational the {@code srv_op_state} value; 0 means down
+ * @param sinceChange the seconds since the last state change
+ * @param checkStatus the result of the last health check, which does not change during maintenance
+ * @param agent the {@code srv_agent_state} bit mask of its {@code agent-check}
  */
 public record Slot(
         int backendId,
@@ -30,26 +32,29 @@ public record Slot(
         long sinceChange,
         int checkStatus,
         int agent) {
-    /** The first id of ours that no user's server has. */
+    /**
+     * The start of the ID range for dynamic servers, chosen to be above the IDs of user-defined
+     * servers.
+     */
     public static final int ADDED = 65_536;
 
-    // Bits of srv_admin_state. CMAINT (4) stays set on a server that was configured "disabled", so
-    // it is ignored.
+    // These are bits of srv_admin_state. CMAINT (4) is ignored, because it stays set on a server
+    // that was configured as "disabled".
     public static final int FORCED_MAINTENANCE = 0x01;
     public static final int FORCED_DRAIN = 0x08;
     private static final int RESOLUTION_MAINTENANCE = 0x20;
     private static final int DRAIN = FORCED_DRAIN | 0x10;
     private static final int AGENT_CONFIGURED = 0x02;
     private static final int AGENT_ENABLED = 0x04;
-    // L4TOUT, L6TOUT and L7TOUT of enum healthcheck_status.
+    // These are L4TOUT, L6TOUT and L7TOUT in HAProxy's enum healthcheck_status.
     private static final Set<Integer> TIMEOUTS = Set.of(7, 10, 12);
-    // UNKNOWN, INI, L4OK, L6OK, L7OKD and PROCOK of the same enum.
+    // These are UNKNOWN, INI, L4OK, L6OK, L7OKD and PROCOK in enum healthcheck_status.
     private static final Set<Integer> NOT_FAILED = Set.of(0, 1, 6, 9, 15, 20);
-    // SRV_ST_STARTING of srv_op_state.
+    // This is the srv_op_state value SRV_ST_STARTING.
     private static final int STARTING = 1;
     private static final Pattern OURS = Pattern.compile("srv[1-9][0-9]{0,4}");
 
-    /** Whether it is down because it did not answer. */
+    /** Returns whether the server is down because its health check timed out. */
     public boolean hasTimedOut() {
         return !isUp() && !isUnused() && TIMEOUTS.contains(checkStatus);
     }
@@ -74,18 +79,24 @@ public record Slot(
         return agent & (AGENT_CONFIGURED | AGENT_ENABLED);
     }
 
-    /** What its last check met, in words; empty when that tells nothing. */
+    /**
+     * Returns why the last health check failed, or an empty string if it passed or the status has
+     * no description.
+     */
     public String checkText() {
         return switch (checkStatus) {
-            case 7, 10, 12 -> "no answer in time";
-            case 8 -> "can't connect";
-            case 11, 13 -> "a wrong answer";
-            case 16 -> "a wrong status";
+            case 7, 10, 12 -> "timed out";
+            case 8 -> "connection failed";
+            case 11, 13 -> "invalid response";
+            case 16 -> "unexpected status code";
             default -> "";
         };
     }
 
-    /** Also when its agent has it in maintenance. */
+    /**
+     * Returns whether the server is out of maintenance. A server with an enabled agent check always
+     * counts as in service, because the agent controls its state.
+     */
     public boolean isInService() {
         return (admin & (FORCED_MAINTENANCE | RESOLUTION_MAINTENANCE)) == 0 || isAgentEnabled();
     }
@@ -94,7 +105,7 @@ public record Slot(
         return (agent & AGENT_CONFIGURED) != 0;
     }
 
-    /** Whether an agent decides on its weight and state. */
+    /** Returns whether an agent check controls the server's weight and state. */
     public boolean isAgentEnabled() {
         return hasAgent() && (agent & AGENT_ENABLED) != 0;
     }
@@ -108,7 +119,8 @@ public record Slot(
     }
 
     /**
-     * {@code node:id} of an instance, as HAProxy takes it; with a number when {@code taken} has it.
+     * Returns a valid HAProxy server name of the form {@code node:id} for an instance, and adds it
+     * to {@code usedNames}. A numeric suffix is appended if the name is already in use.
      */
     public static String name(DesiredServer member, Set<String> taken) {
         String name = member.name().replaceFirst("/", ":").replaceAll("[^A-Za-z0-9_.:-]", "_");
@@ -119,7 +131,10 @@ public record Slot(
         return free;
     }
 
-    /** The slot as a member, for when only HAProxy's state is known. */
+    /**
+     * Converts this server to a desired server, to preserve HAProxy's state while the service's
+     * instances are unknown.
+     */
     public DesiredServer asMember() {
         return new DesiredServer(endpoint, weight, isDraining(), name);
     }
@@ -129,17 +144,17 @@ public record Slot(
     }
 
     /**
-     * The slots of each backend in {@code show servers state}, in its order, without the user's own
-     * servers. Shape: a line with the version, a line {@code # column …}, a line of as many fields
-     * per server.
+     * Parses the output of {@code show servers state} and returns the servers of each backend in
+     * order, without user-defined servers. The output consists of a version line, a header line
+     * that starts with {@code #}, and one line for each server.
      *
-     * @throws IOException when that is not what it is
+     * @throws IOException if the output is malformed
      */
     public static Map<String, List<Slot>> parse(String reply) throws IOException {
         return ServerStateParser.parse(reply, Slot::isManaged);
     }
 
-    /** Like {@link #parse}, but includes the servers that the user has configured. */
+    /** Parses the output like {@link #parse}, but includes user-defined servers. */
     public static Map<String, List<Slot>> parseAll(String reply) throws IOException {
         return ServerStateParser.parse(reply, _ -> true);
     }

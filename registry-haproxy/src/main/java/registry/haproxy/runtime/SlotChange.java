@@ -10,10 +10,11 @@ import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.LogSanitizer;
 
 /**
- * What to do to one slot: commands in their order, each with the reply that means it was done. The
- * first other reply ends the change, so that a slot never goes ready with the address of another.
+ * A sequence of runtime API commands that changes one server or route. Each command has a pattern
+ * for its successful reply. The first unexpected reply aborts the sequence, so that a slot is never
+ * enabled with the address of a different instance.
  *
- * @param what for the log
+ * @param description the log message for the change
  */
 public record SlotChange(String what, List<Command> commands) {
     private static final Pattern NOTHING = Pattern.compile("");
@@ -24,27 +25,34 @@ public record SlotChange(String what, List<Command> commands) {
 
     public record Command(String text, Pattern success) {}
 
-    /** Sends the commands. Returns what HAProxy has refused; null when it has done everything. */
+    /**
+     * Sends the commands in order. Returns an error message for the first command that HAProxy
+     * rejects, or null if all succeed.
+     */
     public @Nullable String apply(RuntimeApi.Session session) throws IOException {
         for (Command command : commands) {
             String reply = session.send(command.text());
             if (!command.success().matcher(reply).matches()) {
-                return "HAProxy refuses \"" + command.text() + "\": " + LogSanitizer.of(reply);
+                return "HAProxy rejected \"" + command.text() + "\": " + LogSanitizer.of(reply);
             }
         }
         return null;
     }
 
-    /** Takes a server out of service at once. Its running requests finish. */
+    /**
+     * Returns a change that puts a server into maintenance. Requests in progress are allowed to
+     * finish.
+     */
     public static SlotChange out(String backend, Slot slot) {
         return new SlotChange(
-                "out " + server(backend, slot) + " " + slot.endpoint(),
+                describe("disabled server", server(backend, slot), slot.endpoint()),
                 state(backend, slot, "maint"));
     }
 
     /**
-     * Has a slot serve a member with its weight and state; no commands if it does so already. Where
-     * an agent decides on both, only draining is above it.
+     * Returns a change that sets a slot to the address, weight and state of an instance. It has no
+     * commands if the slot already matches. If the server has an agent check, the agent controls
+     * its weight and state unless the instance is draining.
      *
      * @param waitsForCheck whether a server that enters service stays down until its check passes
      */
@@ -55,7 +63,8 @@ public record SlotChange(String what, List<Command> commands) {
         if (!slot.endpoint().equals(wanted.endpoint())) {
             commands.add(address(server, wanted.endpoint()));
         }
-        // It counts for nothing while the server drains, and a static algorithm may refuse it.
+        // The weight is irrelevant while the server drains, and a static load-balancing algorithm
+        // may reject the change.
         if (slot.weight() != wanted.weight() && !wanted.draining() && !slot.hasAgent()) {
             commands.add(set(server, "weight " + wanted.weight()));
         }
@@ -69,22 +78,20 @@ public record SlotChange(String what, List<Command> commands) {
                 || !led && slot.isDraining() != wanted.draining()) {
             commands.addAll(state(backend, slot, wanted.draining() ? "drain" : "ready"));
         }
-        String what = server + " " + wanted.endpoint();
-        String set = "set " + what + " weight=" + wanted.weight();
-        return new SlotChange(
-                !slot.isInService()
-                        ? "in " + what + " " + wanted.name()
-                        : wanted.draining() ? set + " draining" : set,
-                commands);
+        String action = slot.isInService() ? "updated server" : "enabled server";
+        String details =
+                " instance=%s weight=%d draining=%b"
+                        .formatted(wanted.name(), wanted.weight(), wanted.draining());
+        return new SlotChange(describe(action, server, wanted.endpoint()) + details, commands);
     }
 
     /**
-     * Brings a server into a backend without prepared slots. HAProxy takes nothing over from {@code
-     * default-server} here, and does not serve one that was added with {@code enabled}: all options
-     * are written out, and each step is one of its own.
+     * Returns a change that adds a dynamic server. HAProxy does not apply {@code default-server} to
+     * such a server, and never sends it traffic if it is added with {@code enabled}. All options
+     * are therefore explicit, and the server is enabled by separate commands.
      *
-     * @param name without the backend's
-     * @param options with a blank before each
+     * @param name the server name, without the backend
+     * @param options the server options, each preceded by a space
      * @param waitsForCheck whether the server stays down until its check passes
      */
     public static SlotChange add(
@@ -111,10 +118,14 @@ public record SlotChange(String what, List<Command> commands) {
         }
         commands.add(set(server, wanted.draining() ? "state drain" : "state ready"));
         return new SlotChange(
-                "add %s %s %s".formatted(server, wanted.endpoint(), wanted.name()), commands);
+                describe("added server", server, wanted.endpoint()) + " instance=" + wanted.name(),
+                commands);
     }
 
-    /** Returns this change with a command that gives the server it adds, if any, its cookie. */
+    /**
+     * Returns a copy in which each {@code add server} command is followed by one that generates the
+     * server's dynamic cookie.
+     */
     public SlotChange withDynamicCookie(String backend) {
         List<Command> extended = new ArrayList<>();
         for (Command command : commands) {
@@ -127,47 +138,59 @@ public record SlotChange(String what, List<Command> commands) {
         return new SlotChange(what, extended);
     }
 
-    /** Takes a server out of load balancing until its check passes. */
+    /** Returns a change that takes a server out of load balancing until its check passes. */
     public static SlotChange markDown(String backend, Slot slot) {
         String server = server(backend, slot);
         return new SlotChange(
-                "down " + server + " " + slot.endpoint(), List.of(set(server, "health down")));
+                describe("marked server as down", server, slot.endpoint()),
+                List.of(set(server, "health down")));
     }
 
-    /** Lets a server receive traffic before its first check has passed. */
+    /** Returns a change that lets a server receive traffic before its first check has passed. */
     public static SlotChange markUp(String backend, Slot slot) {
         String server = server(backend, slot);
         return new SlotChange(
-                "up " + server + " " + slot.endpoint(), List.of(set(server, "health up")));
+                describe("marked server as up", server, slot.endpoint()),
+                List.of(set(server, "health up")));
     }
 
     /**
-     * HAProxy ignores "health down" in maintenance, and marks a server as up when it leaves
-     * maintenance. Passing through the drain state keeps new connections away in between.
+     * Returns the commands that take a server out of maintenance but leave it down. HAProxy ignores
+     * {@code health down} in maintenance, and marks a server as up when it leaves maintenance.
+     * Passing through the drain state keeps new connections away in between.
      */
     private static List<Command> enterDown(String server) {
         return List.of(set(server, "state drain"), set(server, "health down"));
     }
 
-    /** Removes a server in maintenance; one that is still connected to is left for later. */
+    /**
+     * Returns a change that deletes a server in maintenance. If the server still has connections,
+     * the change succeeds without effect and a later pass retries it.
+     */
     public static SlotChange delete(String backend, Slot slot) {
         String server = server(backend, slot);
         return new SlotChange(
-                "delete " + server, List.of(new Command("del server " + server, DELETED)));
+                "requested server deletion: server=" + server,
+                List.of(new Command("del server " + server, DELETED)));
     }
 
-    /** Frees a slot without connections for another instance. */
+    /** Returns a change that resets a slot without connections to the placeholder address. */
     public static SlotChange free(String backend, Slot slot) {
         String server = server(backend, slot);
-        return new SlotChange("free " + server, List.of(address(server, Endpoint.UNUSED)));
+        return new SlotChange(
+                "freed slot: server=" + server, List.of(address(server, Endpoint.UNUSED)));
     }
 
-    /** Ends the connections to an instance that is gone for longer than its drain time. */
+    /** Returns a change that closes all connections to a server. */
     public static SlotChange shutdown(String backend, Slot slot) {
         String server = server(backend, slot);
         return new SlotChange(
-                "shutdown " + server,
+                "closed connections: server=" + server,
                 List.of(new Command("shutdown sessions server " + server, NOTHING)));
+    }
+
+    private static String describe(String action, String server, Endpoint endpoint) {
+        return action + ": server=" + server + " address=" + endpoint;
     }
 
     private static String server(String backend, Slot slot) {
@@ -178,7 +201,10 @@ public record SlotChange(String what, List<Command> commands) {
         return new Command("set server " + server + " " + what, NOTHING);
     }
 
-    /** An agent would undo what others set, so it decides while the server is ready. */
+    /**
+     * Returns the commands that set the administrative state. An agent check would override that
+     * state, so it is enabled only while the server is ready.
+     */
     private static List<Command> state(String backend, Slot slot, String state) {
         String server = server(backend, slot);
         String agent = (state.equals("ready") ? "enable" : "disable") + " agent " + server;
@@ -187,8 +213,9 @@ public record SlotChange(String what, List<Command> commands) {
     }
 
     /**
-     * HAProxy silently takes any port modulo 65536, so the port that it reports must be the one
-     * that was set. What does not change is left out by version 3, and named by 2.6.
+     * Returns the command that sets the address and port. HAProxy silently reduces the port modulo
+     * 65536, so the reply must confirm the requested port. HAProxy 2.6 mentions unchanged values in
+     * the reply, and HAProxy 3 omits them.
      */
     private static Command address(String server, Endpoint endpoint) {
         String success =

@@ -12,7 +12,7 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import registry.haproxy.runtime.RuntimeApi.Session;
 
-/** The rows of {@code show stat}. Source: haproxy 2.6 management guide, 9.1 */
+/** Queries based on {@code show stat}. See section 9.1 of the HAProxy 2.6 management guide. */
 public final class Statistics {
     private static final int FRONTENDS = 1;
     static final int BACKENDS = 2;
@@ -22,7 +22,10 @@ public final class Statistics {
 
     private Statistics() {}
 
-    /** Why clients can't connect to some frontends, a sentence each. */
+    /**
+     * Returns a message for each frontend that does not accept connections, because it is not open
+     * or has reached {@code maxconn}.
+     */
     public static List<String> closedFrontends(Session session) throws IOException {
         List<String> closed = new ArrayList<>();
         for (Map<String, String> row : rows(session, -1, FRONTENDS)) {
@@ -30,17 +33,22 @@ public final class Statistics {
             String status = row.getOrDefault("status", "");
             long most = count(row, "slim");
             if (!status.equals("OPEN")) {
-                closed.add("frontend %s is closed: %s".formatted(name, status));
+                closed.add(
+                        "frontend %s is not accepting connections: status %s"
+                                .formatted(name, status));
             } else if (most > 0 && count(row, "scur") >= most) {
                 closed.add(
-                        "all %d connections of frontend %s are in use (maxconn)"
+                        "all %d connections of frontend %s are in use; increase its maxconn"
                                 .formatted(most, name));
             }
         }
         return closed;
     }
 
-    /** Whether anybody is connected to a server. HAProxy is asked once for each backend. */
+    /**
+     * Returns a predicate that tests whether a server has connections. It queries HAProxy at most
+     * once for each backend, and throws {@link UncheckedIOException} if the query fails.
+     */
     public static Predicate<Slot> isConnected(Session session) {
         Map<Integer, Set<String>> connected = new HashMap<>();
         return slot ->
@@ -64,11 +72,12 @@ public final class Statistics {
     }
 
     /**
-     * What {@code show stat} says, by column. A row has a hundred of them, and there may be
-     * thousands of rows: only one exists at a time, with the {@link #COLUMNS} that are read.
+     * Returns the rows of {@code show stat} as maps from column name to value. There can be
+     * thousands of rows with about a hundred columns each, so rows are parsed lazily and contain
+     * only {@link #COLUMNS}.
      *
-     * @param backendId -1 for all
-     * @param types the sum of those wanted: {@link #FRONTENDS}, {@link #BACKENDS}, {@link #SERVERS}
+     * @param backendId the ID of a backend, or -1 for all proxies
+     * @param types a bit mask of {@link #FRONTENDS}, {@link #BACKENDS} and {@link #SERVERS}
      */
     static Iterable<Map<String, String>> rows(Session session, int backendId, int types)
             throws IOException {
@@ -81,7 +90,10 @@ public final class Statistics {
         return () -> reply.lines().skip(1).map(line -> row(columns, wanted, line)).iterator();
     }
 
-    /** Columns with free text, which may contain commas, come after the wanted ones. */
+    /**
+     * Parses one row. Splitting at commas is safe, because the free-text columns come after the
+     * selected ones.
+     */
     private static Map<String, String> row(String[] columns, int[] wanted, String line) {
         Map<String, String> row = new HashMap<>();
         int column = 0;

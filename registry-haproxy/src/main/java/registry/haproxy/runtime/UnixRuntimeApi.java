@@ -11,10 +11,10 @@ import registry.common.client.UnixSocket;
 import registry.haproxy.config.LogSanitizer;
 
 /**
- * The runtime API over its UNIX socket, in prompt mode: only there has every reply a clear end. A
- * frozen HAProxy is an error and not a wait. Source: haproxy 2.6 management guide, 9.3
+ * A runtime API client that uses HAProxy's UNIX socket. Sessions use prompt mode, the only mode in
+ * which the end of every reply is unambiguous. See section 9.3 of the HAProxy 2.6 management guide.
  *
- * @param timeout the longest silence
+ * @param timeout the read timeout, which keeps a frozen HAProxy from blocking the caller
  */
 public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeApi {
     private static final int MAX_REPLY = 64 << 20;
@@ -36,13 +36,13 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
     }
 
     /**
-     * Sends one command over a connection of its own; the reply is all that comes until HAProxy
-     * hangs up.
+     * Sends one command on a new connection, and returns everything that HAProxy sends before it
+     * closes the connection.
      */
     public String ask(String command) throws IOException {
         try (UnixSocket connection = open()) {
             write(connection, command);
-            // The master hangs up only after its client.
+            // The master closes the connection only after the client has closed its side.
             connection.shutdownOutput();
             return read(connection, false).text(0);
         }
@@ -55,16 +55,20 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
     }
 
     private static void write(UnixSocket connection, String command) throws IOException {
-        // A line end or a semicolon begins another command: nothing that holds one is a command of
-        // ours.
+        // A newline or semicolon would start a second command, so reject it to prevent command
+        // injection.
         if (command.chars().anyMatch(c -> c < ' ' || c > 126 || c == ';')) {
             throw new IllegalArgumentException(
-                    "not a single command: " + LogSanitizer.quoted(command));
+                    "command contains a semicolon or a character that is not printable ASCII: "
+                            + LogSanitizer.quoted(command));
         }
         connection.getOutputStream().write((command + "\n").getBytes(StandardCharsets.US_ASCII));
     }
 
-    /** Reads until HAProxy hangs up, or until its prompt. */
+    /**
+     * Reads until HAProxy closes the connection or, if {@code untilPrompt} is true, sends its
+     * prompt.
+     */
     private static Reply read(UnixSocket connection, boolean untilPrompt) throws IOException {
         var reply = new Reply();
         var chunk = new byte[16 << 10];
@@ -74,18 +78,20 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
             while (count >= 0) {
                 reply.write(chunk, 0, count);
                 if (reply.size() > MAX_REPLY) {
-                    throw new IOException("HAProxy's reply is too long");
+                    throw new IOException("HAProxy response exceeds 64 MiB");
                 }
                 count = untilPrompt && reply.isPrompted() ? -1 : in.read(chunk);
             }
             return reply;
         } catch (SocketTimeoutException e) {
-            throw new IOException("HAProxy does not answer on its socket", e);
+            throw new IOException("HAProxy is not responding: socket read timed out", e);
         }
     }
 
     private static final class Reply extends ByteArrayOutputStream {
-        /** The prompt begins a line of its own. */
+        /**
+         * Returns whether the reply ends with the prompt, which is always at the start of a line.
+         */
         boolean isPrompted() {
             return count >= 3
                     && buf[count - 3] == '\n'
@@ -93,7 +99,11 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
                     && buf[count - 1] == ' ';
         }
 
-        /** Without the last characters, and the space around it. A reply may be megabytes long. */
+        /**
+         * Returns the reply without its last {@code suffixLength} bytes and without surrounding
+         * whitespace. The end is trimmed before decoding to avoid copying a reply of several
+         * megabytes.
+         */
         String text(int last) {
             int end = count - last;
             while (end > 0 && buf[end - 1] <= ' ') {
@@ -120,7 +130,7 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
             try {
                 connection.close();
             } catch (IOException e) {
-                // Nothing to be done about a socket that will not close.
+                // The session is no longer needed, so a failure to close it is harmless.
             }
         }
     }

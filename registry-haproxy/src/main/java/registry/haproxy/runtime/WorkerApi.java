@@ -11,13 +11,13 @@ import org.slf4j.LoggerFactory;
 import registry.api.Session;
 
 /**
- * The worker by its own socket, or through the master where that is not there: its file was
- * removed, which no reload brings back, or the configuration that runs is not ours yet.
- * Thread-safe.
+ * A runtime API client that connects to the worker's socket and falls back to the master socket.
+ * The fallback is needed if the socket file was deleted, which a reload does not repair, or if
+ * HAProxy is not yet running the generated configuration. Thread-safe.
  */
 public final class WorkerApi implements RuntimeApi {
     private static final Logger LOG = LoggerFactory.getLogger(WorkerApi.class);
-    // The current worker, in the syntax of the master's socket.
+    // This prefix makes the master relay a command to the current worker.
     private static final String WORKER = "@1 ";
 
     private final RuntimeApi worker;
@@ -30,7 +30,9 @@ public final class WorkerApi implements RuntimeApi {
     }
 
     /**
-     * @param masterSocket null when HAProxy has no master
+     * Returns a client for the current worker.
+     *
+     * @param masterSocket the master socket, or null to disable the fallback
      */
     public static RuntimeApi of(Path socket, @Nullable Path masterSocket) {
         RuntimeApi worker = () -> connectDirectly(socket);
@@ -71,7 +73,7 @@ public final class WorkerApi implements RuntimeApi {
             }
             if (!isThroughMaster) {
                 LOG.warn(
-                        "HAProxy's own socket does not answer, its master's is used: {}",
+                        "failed to connect to worker socket, falling back to master socket: error=\"{}\"",
                         e.getMessage());
                 isThroughMaster = true;
             }

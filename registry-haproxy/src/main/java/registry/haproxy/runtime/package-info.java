@@ -1,4 +1,4 @@
-/** HAProxy's processes and sockets, and the commands that change a running HAProxy. */
+/** Clients for HAProxy's runtime API and master CLI, and supervision of the HAProxy process. */
 @NullMarked
 package registry.haproxy.runtime;
 

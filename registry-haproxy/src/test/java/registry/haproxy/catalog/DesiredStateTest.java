@@ -109,7 +109,7 @@ class DesiredStateTest {
         assertThat(open().members(service(""))).contains(answer(1).members());
     }
 
-    /** Kept under the same key, but the answer to another question. */
+    /** The cached instances have the same key but belong to a different query. */
     @Test
     void anotherServiceUnderTheSameKeyBeginsUnknown() throws IOException {
         DesiredState state = open();
@@ -119,7 +119,7 @@ class DesiredStateTest {
         assertThat(open().members(service("tags: [blue]"))).isEmpty();
     }
 
-    /** The engine may be in the middle of a pass when the input is replaced. */
+    /** The reconciler may be in the middle of a pass when the configuration is replaced. */
     @Test
     void aLookAtTheServiceBeforeLosesNothing() {
         DesiredState state = open();
@@ -173,7 +173,7 @@ class DesiredStateTest {
         assertThat(state.members(service)).contains(List.of());
         assertThat(state.expired(service)).hasSize(1);
         assertThat(state.view(service).stale()).isFalse();
-        // Back from maintenance, and into it again: its time begins anew.
+        // Leaving maintenance and entering it again restarts the drain time.
         state.answered(service, passing(1), 7);
         assertThat(state.members(service).orElseThrow())
                 .containsExactlyElementsOf(passing(1).members());
@@ -181,7 +181,10 @@ class DesiredStateTest {
         assertThat(state.members(service).orElseThrow()).hasSize(1);
     }
 
-    /** Three that were deregistered within 20 ms left but one to keep. */
+    /**
+     * A mass deregistration spans several responses, but must keep more than the very last
+     * instance.
+     */
     @Test
     void whoLeftShortlyBeforeTheLastIsKeptToo() {
         ServiceConfig service = service("");
@@ -225,13 +228,13 @@ class DesiredStateTest {
         assertThat(open().members(service(""))).contains(List.of());
         clock.now = clock.now.plusSeconds(3);
         assertThat(state.members(service(""))).contains(List.of());
-        // Weeks later the registry is restored.
+        // Weeks later, the registry is restored from a snapshot.
         clock.now = clock.now.plusSeconds(2_000_000);
         state.answered(service(""), NONE, 3);
         assertThat(state.members(service(""))).contains(List.of());
     }
 
-    /** The former primary of a database. */
+    /** This happens to the former primary of a database. */
     @Test
     void whoIsNoLongerSelectedIsServedNoMore() {
         DesiredState state = open();
@@ -240,7 +243,7 @@ class DesiredStateTest {
         assertThat(state.members(service(""))).contains(List.of());
     }
 
-    /** Its servers were replaced, or have a backup. */
+    /** The index goes backward when the servers are replaced or restored from a snapshot. */
     @Test
     void whatARegistryWithALowerIndexLacksIsServedOn() throws IOException {
         DesiredState state = open();
@@ -263,7 +266,7 @@ class DesiredStateTest {
         assertThat(state.members(service(""))).contains(List.of());
     }
 
-    /** As when a machine is emptied. Other programs may get their ports. */
+    /** This happens when a node is drained. Other processes may then reuse the ports. */
     @Test
     void whatIsDeregisteredWithMostOthersIsServedNoMoreEither() {
         DesiredState state = open();
@@ -289,7 +292,7 @@ class DesiredStateTest {
         assertThat(state.members(service(""))).contains(List.of());
     }
 
-    /** A new instance fails until its first check. */
+    /** A new instance is critical until its first check passes. */
     @Test
     void whoWasNeverHealthyIsNotServedWhenAllFail() {
         DesiredState state = open();

@@ -79,7 +79,7 @@ class HealthResponseTest {
         assertThat(answer.skipped()).isEmpty();
     }
 
-    /** The catalogue has the port of Consul's servers for each other, not that of their API. */
+    /** For example, the catalog lists the RPC port of Consul servers, not their HTTP port. */
     @Test
     void aPortOfTheInputReplacesTheRegisteredOne() throws IOException {
         assertThat(parse("port: 8500", plain("a", "", "8300"), plain("b", "::1", "0")).members())
@@ -205,8 +205,8 @@ class HealthResponseTest {
     }
 
     /**
-     * Whatever is registered, the file has the lines that it should have, and nothing of what was
-     * registered but numbers.
+     * No registration may add lines to the file, or contribute anything other than an address and
+     * numbers.
      */
     @Test
     void generatedRegistrationsNeverReachTheFileAsText() throws IOException {
@@ -284,7 +284,7 @@ class HealthResponseTest {
                 .extracting(SkippedInstance::why)
                 .containsExactly(
                         "host name \"unknown.example\" has not been resolved",
-                        "address 0.0.0.0 is not that of one host",
+                        "address 0.0.0.0 is not a unicast address",
                         "address \"0x7f.1\" is not an IP address or a host name",
                         "address \"db.example\\nlisten x\" is not an IP address or a host name");
     }

@@ -51,8 +51,8 @@ class ServiceWatchTest {
     }
 
     /**
-     * An agent that gives these answers one after the other, then none any more; {@code index} or
-     * {@code status/index}.
+     * Starts a fake agent that sends these responses in order and then stops responding. Each is
+     * written as {@code index} or {@code status/index}.
      */
     private URI agent(String... answers) throws IOException {
         var server =
@@ -154,7 +154,7 @@ class ServiceWatchTest {
         awaitIndexes("0", "5");
     }
 
-    /** A frozen agent holds its connections open and never answers. */
+    /** A frozen agent keeps its connections open and never responds. */
     @Test
     void anAgentThatIsSilentForLongerThanItsWaitIsLeft() throws IOException {
         URI frozen = agent("5");

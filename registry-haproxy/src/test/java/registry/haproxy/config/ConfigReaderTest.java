@@ -62,7 +62,8 @@ class ConfigReaderTest {
     @Test
     void thereIsOneDocument() {
         assertThatThrownBy(() -> ConfigReader.parse(YAML, "services: {}\n---\nservices: {}\n"))
-                .hasMessage("/etc/in.yaml:3: a second document, expected one");
+                .hasMessage(
+                        "/etc/in.yaml:3: found a second document; the file must contain only one");
     }
 
     @ParameterizedTest
@@ -70,7 +71,7 @@ class ConfigReaderTest {
             delimiter = '|',
             textBlock =
                     """
-                    services: {web: {bind: ':80', slotz: 3}}       | /etc/in.yaml:1: services.web.slotz: unknown key, known are
+                    services: {web: {bind: ':80', slotz: 3}}       | /etc/in.yaml:1: services.web.slotz: unknown key; valid keys are
                     services: {web: {bind: ':80', slots: many}}    | services.web.slots: expected a number from 1 to 4096, found "many"
                     services: {web: {bind: ':80', slots: 0}}       | services.web.slots: expected a number from 1 to 4096, found 0
                     services: {web: {bind: ':80', drain: 30}}      | services.web.drain: expected a duration like "10s", from 0s to 576h, found 30
@@ -85,30 +86,30 @@ class ConfigReaderTest {
                     services: {web: {bind: ':80', on_empty: never}} | services.web.on_empty: expected keep, drop or {after: 30s}, found "never"
                     services: {web: {bind: ':80', check: {path: "/ b"}}} | services.web.check.path: expected a URL path, found "/ b"
                     services: {web: {bind: ':80', server_options: enabled}} | services.web.server_options: expected one line without id, weight, disabled, enabled
-                    services: {web: {bind: ':80'}, b: {bind: ':80'}} | services.b: bind ":80" is that of services.web already
+                    services: {web: {bind: ':80'}, b: {bind: ':80'}} | services.b: bind ":80" is already used by services.web
                     services: {web: {bind: ':80'}, web: {bind: ':81'}} | Duplicate field 'web'
-                    services: {web: &a {bind: ':80'}, b: *a}       | aliases are not understood here
+                    services: {web: &a {bind: ':80'}, b: *a}       | YAML aliases are not supported
                     services: {web: {route: {}}}                   | services.web.route.frontend: missing
-                    services: {web: {route: {frontend: x}}}        | services.web.route.frontend: "x" is not under frontends
-                    services: {web: {mode: tcp, route: {frontend: x}}} | services.web.route: only a service with mode http
+                    services: {web: {route: {frontend: x}}}        | services.web.route.frontend: "x" is not defined under frontends
+                    services: {web: {mode: tcp, route: {frontend: x}}} | services.web.route: routes require "mode: http"
                     services: {web: {bind: ':80', tls: {}}}        | services.web.tls.certificate: missing
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f}]} | publish[0].host: missing: Host name at which each service is published
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: a.org}]} | publish[0].host: expected a host like "{name}.example.org", found "a.org"
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', slots: 0}]} | publish[0].slots: expected a number from 1 to 4096, found 0
-                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: g, host: '{name}.org'}]} | publish[0].frontend: "g" is not under frontends
-                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', bind: ':1'}]} | publish[0].bind: unknown key, known are backend, backup, balance, check
-                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org'}, {tag: t, frontend: f, host: '{name}.com'}]} | publish[1]: tag for f "t" is that of publish[0] already
+                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: g, host: '{name}.org'}]} | publish[0].frontend: "g" is not defined under frontends
+                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', bind: ':1'}]} | publish[0].bind: unknown key; valid keys are backend, backup, balance, check
+                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org'}, {tag: t, frontend: f, host: '{name}.com'}]} | publish[1]: in frontend f, tag "t" is already used by publish[0]
                     services: {web: {bind: ':80', filter: ''}}     | services.web.filter: expected a filter like '"canary" not in Service.Tags', found ""
-                    services: {a: {bind: ':80', backup: b}, b: {backup: c}, c: {backup: b}} | services.a.backup: leads into a circle with
-                    services: {a: {bind: ':80', backup: a}}        | services.a.backup: leads into a circle with a
+                    services: {a: {bind: ':80', backup: b}, b: {backup: c}, c: {backup: b}} | services.a.backup: backup services form a cycle that includes
+                    services: {a: {bind: ':80', backup: a}}        | services.a.backup: backup services form a cycle that includes a
                     services: {web: {bind: ':80', meta: {a: 1}}}   | services.web.meta.a: expected a string without control characters, found 1
                     services: {web: {bind: ':80', route: {frontend: f, hosts: 'a b'}}} | services.web.route.hosts: expected a host like "a.example.org" or "*.example.org", found "a b"
                     services: {web: {bind: ':80', route: {frontend: f, paths: '/a;b'}}} | services.web.route.paths: expected a path like "/shop", found "/a;b"
                     {frontends: {f: {}}, services: {f: {bind: ':80'}}} | frontends.f.bind: missing
-                    {frontends: {f: {bind: ':80'}}, services: {f: {bind: ':81'}}} | services.f: has a bind, and the name of a frontend
+                    {frontends: {f: {bind: ':80'}}, services: {f: {bind: ':81'}}} | services.f: a service with bind cannot have the same name as a frontend
                     {frontends: {f: {bind: ':80', default: x}}, services: {w: {bind: ':81'}}} | frontends.f.default: "x" is not a service
-                    {frontends: {f: {bind: ':80'}}, services: {w: {bind: ':80'}}} | services.w: bind ":80" is that of frontends.f already
-                    {frontends: {f: {bind: ':80'}}, services: {a: {route: {frontend: f}}, b: {route: {frontend: f}}}} | services.b: route of f "*/" is that of services.a already
+                    {frontends: {f: {bind: ':80'}}, services: {w: {bind: ':80'}}} | services.w: bind ":80" is already used by frontends.f
+                    {frontends: {f: {bind: ':80'}}, services: {a: {route: {frontend: f}}, b: {route: {frontend: f}}}} | services.b: in frontend f, route "*/" is already used by services.a
                     services: {web: {bind: ':80', hostnames: yes please}} | services.web.hostnames: expected true or false, found "yes please"
                     services: {web: {bind: ':80', split: [{tags: a}]}} | services.web.split[0].percent: missing
                     services: {web: {bind: ':80', split: [{percent: 5}]}} | services.web.split[0]: expected tags, meta or node_meta
@@ -116,7 +117,7 @@ class ConfigReaderTest {
                     services: {web: {bind: ':80', split: [{tags: a, percent: 1}, {tags: [b, a], percent: 1}]}} | services.web.split[1]: has no effect, because an earlier subset
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', split: [{percent: 5}]}]} | publish[0].split[0]: expected tags
                     listen: 127.0.0.1                              | listen: expected an address and port like "127.0.0.1:9199", found "127.0.0.1"
-                    {haproxy: {template: nowhere}, services: {web: {bind: ':80'}}} | haproxy.template: cannot be read
+                    {haproxy: {template: nowhere}, services: {web: {bind: ':80'}}} | haproxy.template: failed to read template
                     services: {}                                   | services: expected at least one service, or publish
                     agents: []                                     | agents: expected an address like "http://127.0.0.1:8500", found nothing
                     agents: ftp://x                                | agents: expected an address like "http://127.0.0.1:8500", found "ftp://x"
@@ -159,10 +160,10 @@ class ConfigReaderTest {
     @Test
     void aFileThatIsNotThereIsAMistakeToo() {
         assertThatThrownBy(() -> ConfigReader.read(Path.of("/nowhere/in.yaml")))
-                .hasMessageContaining("/nowhere/in.yaml: there is no such file");
+                .hasMessageContaining("/nowhere/in.yaml: file not found");
     }
 
-    /** Each key of the schema has its place in the records, and the other way round. */
+    /** Every schema key must map to a record component, and every component to a key. */
     @Test
     void everyKeyIsRead() {
         String text =
@@ -208,7 +209,7 @@ class ConfigReaderTest {
                     backend: y
                 """;
         ControllerConfig config = ConfigReader.parse(YAML, text);
-        // What the backup adds has no entrance.
+        // Skip the generated backup service, which has no frontend or routes.
         String read = config.toString().replace(config.services().getLast().toString(), "");
         assertThat(
                         read.replaceAll("(template|portFromMeta)=null, ", "")

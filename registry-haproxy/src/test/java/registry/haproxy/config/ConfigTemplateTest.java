@@ -33,12 +33,12 @@ class ConfigTemplateTest {
                 """;
         assertThatThrownBy(() -> ConfigTemplate.of("/t", text))
                 .hasMessageContaining("/t:2: @nothing is not one of")
-                .hasMessageContaining("/t:3: @servers needs the key")
-                .hasMessageContaining("/t:4: a control character")
-                .hasMessageContaining("/t:5: @global takes no key")
-                .hasMessageContaining("/t:7: {{ is of another program")
-                .hasMessageContaining("/t:8: @servers web is in \"listen http-in\"")
-                .hasMessageContaining("/t:11: @servers makes servers with such names")
+                .hasMessageContaining("/t:3: @servers requires the key")
+                .hasMessageContaining("/t:4: control characters are not allowed")
+                .hasMessageContaining("/t:5: @global does not take an argument")
+                .hasMessageContaining("/t:7: \"{{\" template syntax is not supported")
+                .hasMessageContaining("/t:8: @servers web is in section \"listen http-in\"")
+                .hasMessageContaining("/t:11: server names of the form srvN are reserved")
                 .hasMessageNotContaining("/t:9");
     }
 
@@ -105,7 +105,7 @@ class ConfigTemplateTest {
                         """
                                 .formatted(RealHaproxy.binary()));
         assertThat(HaproxyMain.execute("check", "-config", input.toString())).isZero();
-        // A service without a place in the template gets a backend.
+        // A service that the template does not mention gets a generated backend.
         Files.writeString(input, Files.readString(input) + "  more: {bind: ':1'}\n");
         assertThat(HaproxyMain.execute("check", "-config", input.toString())).isZero();
     }

@@ -84,7 +84,8 @@ class ConfigRendererTest {
     }
 
     /**
-     * Own zone, all zones, another datacenter: HAProxy itself reads each step, also in a template.
+     * Failover goes from the local zone to all zones and then to another datacenter. HAProxy must
+     * accept the chain with and without a template.
      */
     @Test
     void aBackupMayHaveABackupToo() throws IOException {
@@ -127,7 +128,7 @@ class ConfigRendererTest {
                 .isNotEqualTo(version);
     }
 
-    /** As two HAProxys have to, whose servers have other numbers. */
+    /** Two HAProxy instances must hash alike even though their server IDs differ. */
     @Test
     void aConsistentHashIsThatOfTheAddress() {
         ControllerConfig config = config("  web: {bind: ':80', backend: [hash-type consistent]}\n");
@@ -141,7 +142,7 @@ class ConfigRendererTest {
         return Map.of(key, List.of(member("10.0.0.1", 80, 1, false)));
     }
 
-    /** HAProxy gives a server that is added nothing of these lines. */
+    /** HAProxy does not apply {@code default-server} to servers that are added at run time. */
     @Test
     void anAddedServerHasTheDefaultsOfItsSection() throws IOException {
         Files.writeString(
@@ -169,7 +170,7 @@ class ConfigRendererTest {
                 .contains("    server n:x 10.0.0.1:80 id 65537 weight 1 maxconn 9\n");
     }
 
-    /** One connection that stays open must not keep the worker of each earlier reload. */
+    /** A long-lived connection must not keep an old worker running forever. */
     @Test
     void theLifeOfReplacedWorkersIsBounded() {
         assertThat(global("")).containsOnlyOnce("hard-stop-after 1h\n");
@@ -178,7 +179,7 @@ class ConfigRendererTest {
         assertThat(global("mworker-max-reloads 5")).doesNotContain("hard-stop-after");
     }
 
-    /** A site that moves here keeps its limits and the rights on its socket. */
+    /** An existing installation keeps its limits and socket permissions when it is migrated. */
     @Test
     void linesOfTheSiteWin() throws IOException {
         Files.writeString(
@@ -217,11 +218,14 @@ class ConfigRendererTest {
         assertThat(new ConfigFile(config.haproxy()).validate(text)).isNull();
         assertThat(global("maxconn 10")).containsOnlyOnce("    maxconn");
         assertThat(global("stats socket /run/haproxy/admin.sock mode 660"))
-                .as("without the level that changes need")
+                .as("socket without admin level")
                 .contains("stats socket /run/haproxy/admin.sock.admin mode 600 level admin");
     }
 
-    /** As Red Hat's unit starts it, with one file for all that comes from the registry. */
+    /**
+     * Red Hat's unit starts HAProxy with a main file and a directory, which here holds the
+     * generated file.
+     */
     @Test
     void otherFilesOfHaproxyAreReadWithOurs() throws IOException {
         Files.writeString(
@@ -274,9 +278,7 @@ class ConfigRendererTest {
         return new ConfigRenderer(config).render(1, Map.of());
     }
 
-    /**
-     * HAProxy itself reads every kind of line that can be written, without a warning that we cause.
-     */
+    /** HAProxy must accept every kind of generated line without a warning. */
     @Test
     void haproxyAcceptsAllOfIt() throws IOException {
         ControllerConfig config =
@@ -333,6 +335,6 @@ class ConfigRendererTest {
                         folder.resolve("in.yaml"),
                         "haproxy: {binary: %s}\nservices: {web: {bind: ':80'}}\n".formatted(old));
         assertThat(new ConfigFile(config.haproxy()).validate("", folder.resolve("c")))
-                .isEqualTo(old + " is HAProxy 2.2.9, and 2.4 or newer is needed");
+                .isEqualTo(old + " is HAProxy 2.2.9, but 2.4 or later is required");
     }
 }

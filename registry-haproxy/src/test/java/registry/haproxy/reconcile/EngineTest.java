@@ -113,8 +113,8 @@ class EngineTest {
     }
 
     /**
-     * HAProxy 2.6 takes port 99999 as 34463 without a word; whatever the reply, a slot with a wrong
-     * address must not serve.
+     * HAProxy 2.6 silently turns port 99999 into 34463. A slot with the wrong address must never be
+     * enabled.
      */
     @Test
     void aSlotWhoseAddressWasNotTakenIsNotMadeReady() {
@@ -129,7 +129,7 @@ class EngineTest {
         engine.pass(Set.of(), true);
         assertThat(haproxy.changes()).containsExactly("set server a/srv1 addr 10.0.0.1 port 80");
         assertThat(status.problem())
-                .contains("refuses \"set server a/srv1 addr 10.0.0.1 port 80\"");
+                .contains("rejected \"set server a/srv1 addr 10.0.0.1 port 80\"");
     }
 
     @Test
@@ -175,7 +175,10 @@ class EngineTest {
         assertThat(haproxy.changes()).isEmpty();
     }
 
-    /** In a site's own section a cut request would fail, and a server may only have paused. */
+    /**
+     * In a user-written section an aborted request would not be retried, and the server may only be
+     * paused.
+     */
     @Test
     void aSilentServerIsCutOffOnlyWhereHaproxySendsItsRequestsElsewhere() throws IOException {
         Files.writeString(
@@ -209,7 +212,7 @@ class EngineTest {
     void withoutAMasterTheFileIsWrittenAndTheReloadAskedFor() throws Exception {
         byte[] own = "# für alle\n".getBytes(StandardCharsets.ISO_8859_1);
         Path file = Files.write(folder.resolve("haproxy.cfg"), own);
-        // HAProxy may run as a user of its own.
+        // HAProxy may run as a different user.
         Set<PosixFilePermission> rights = PosixFilePermissions.fromString("rw-r--r--");
         Files.setPosixFilePermissions(file, rights);
         haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
@@ -222,7 +225,7 @@ class EngineTest {
         assertThat(Files.readString(file)).contains("server srv1 10.0.0.1:80 id 1 weight 1");
         assertThat(Files.getPosixFilePermissions(file)).isEqualTo(rights);
         assertThat(folder.resolve("haproxy.cfg.orig")).hasBinaryContent(own);
-        assertThat(status.problem()).contains("has to be reloaded by hand", file.toString());
+        assertThat(status.problem()).contains("reload HAProxy manually", file.toString());
     }
 
     @Test
@@ -231,7 +234,7 @@ class EngineTest {
         answer("a", 1);
         answer("b");
         engine.pass(Set.of(), true);
-        assertThat(status.problem()).contains("show servers state answers");
+        assertThat(status.problem()).contains("unexpected response to \"show servers state\"");
     }
 
     @Test
@@ -268,6 +271,6 @@ class EngineTest {
         answer("b");
         engine.pass(Set.of(), true);
         assertThat(haproxy.changes()).isEmpty();
-        assertThat(status.problem()).contains("a: no slots for 1 instances");
+        assertThat(status.problem()).contains("a: no free slots for 1 instances");
     }
 }

@@ -75,9 +75,10 @@ class PublishedServicesTest {
                 served.services().getFirst(),
                 new HealthResponse(List.of(server), Set.of(), Set.of(), Set.of(), List.of()),
                 1);
-        // Lost by the registry, and still served.
+        // The catalog no longer lists "a", but its instances are still served.
         assertThat(list("A")).containsExactly("web:a");
-        assertThat(served.unpublishedServices()).containsExactly("A: its host is that of web:a");
+        assertThat(served.unpublishedServices())
+                .containsExactly("A: host name is already used by web:a");
     }
 
     /** Imported data is not subject to the registry's limits. */
@@ -96,12 +97,12 @@ class PublishedServicesTest {
                 .startsWith("taken: haproxy -c: ")
                 .contains("web:taken");
         assertThat(list("a", "b", "n", "s", "taken", "z")).hasSize(5).contains("web:n");
-        // An input that was read again meets the same.
+        // Reloading the configuration retries the service, which is rejected again.
         published.replace(served.with(served.dataDir(), List.of(), List.of()));
         assertThat(served.services()).hasSize(5);
     }
 
-    /** Each connection may be a handshake of TLS. */
+    /** Each new connection may require a TLS handshake. */
     @Test
     void theRegistryIsAskedOverOneConnection() throws Exception {
         Set<Integer> connections = ConcurrentHashMap.newKeySet();
@@ -201,7 +202,7 @@ class PublishedServicesTest {
         assertThat(shop.drain()).hasMinutes(5);
         assertThat(shop.balance()).isEqualTo("roundrobin");
         assertThat(shop.check().host()).isEqualTo("shop.example.org");
-        // Who may register "SHOP" may not serve for "shop".
+        // A client that may register "SHOP" must not receive the traffic of "shop".
         assertThat(shop.filter()).isEqualTo("(a is empty) and Service.Service == `shop`");
         assertThat(shop.tags()).containsExactly("public", "eu");
         assertThat(services.get(2).key()).isEqualTo("web:shop:dc2").isEqualTo(shop.standby());
@@ -221,10 +222,10 @@ class PublishedServicesTest {
         assertThat(keys(config)).containsExactly("shop", "web:Blog", "web:a-static", "web:both");
         assertThat(config.unpublishedServices())
                 .containsExactly(
-                        "blog: its host is that of web:Blog",
-                        "own: its host is that of shop",
+                        "blog: host name is already used by web:Blog",
+                        "own: host name is already used by shop",
                         "bad: no",
-                        "a: its host is that of web:a-static");
+                        "a: host name is already used by web:a-static");
     }
 
     @Test
@@ -240,7 +241,7 @@ class PublishedServicesTest {
         assertThat(keys(config)).hasSize(1 + 1000).contains("web:n999");
         assertThat(config.unpublishedServices())
                 .hasSize(20)
-                .startsWith("a b: a host can't have this name")
-                .contains("a\\r\\nb: a host can't have this name");
+                .startsWith("a b: name is not a valid DNS label")
+                .contains("a\\r\\nb: name is not a valid DNS label");
     }
 }

@@ -74,22 +74,25 @@ class ReloaderTest {
         }
     }
 
-    /** HAProxy was started with another file, or sees a copy of it in its container. */
+    /**
+     * This happens if HAProxy was started with a different file, or sees only a copy in its
+     * container.
+     */
     @Test
     void aHaproxyThatDoesNotReadTheFileIsNotReloadedForEver() throws IOException {
         stepFor(Duration.ofSeconds(20));
         assertThat(requested).isEqualTo(3);
         assertThat(reloader.rejection())
-                .contains("does not run " + folder.resolve("haproxy.cfg"), "-f");
+                .contains("did not load " + folder.resolve("haproxy.cfg"), "-f");
     }
 
-    /** Each failed load keeps clients out for a while. */
+    /** Each failed load briefly keeps clients from connecting. */
     @Test
     void aLoadThatFailsIsTriedLessAndLessOften() throws IOException {
         failing = true;
         stepFor(Duration.ofHours(1));
         assertThat(requested).isEqualTo(7);
-        // Another structure would meet the same port.
+        // A different version would fail on the same port, so it is not tried either.
         step(6, TEXT, 0);
         assertThat(requested).isEqualTo(7);
         reloader.forgetRejection();
@@ -110,14 +113,14 @@ class ReloaderTest {
         assertThat(folder.resolve("haproxy.cfg.good")).hasContent(good);
     }
 
-    /** As on Red Hat, where nothing makes /run/haproxy. */
+    /** On Red Hat, for example, nothing creates /run/haproxy. */
     @Test
     void aSocketWithoutItsDirectoryIsNotConfigured() throws IOException {
         Files.delete(folder.resolve("run"));
         stepFor(Duration.ofSeconds(1));
         assertThat(requested).isZero();
         assertThat(reloader.rejection())
-                .isEqualTo("haproxy.socket: there is no directory " + folder.resolve("run"));
+                .isEqualTo("haproxy.socket: directory does not exist: " + folder.resolve("run"));
     }
 
     @Test
@@ -130,7 +133,10 @@ class ReloaderTest {
         assertThat(folder.resolve("haproxy.cfg.edited")).hasContent("# by hand\n");
     }
 
-    /** Thousands of certificates take many seconds, in which the master does not answer. */
+    /**
+     * Loading thousands of certificates takes many seconds, during which the master does not
+     * respond.
+     */
     @Test
     void aSlowLoadIsNotALostReload() throws IOException {
         slow = true;

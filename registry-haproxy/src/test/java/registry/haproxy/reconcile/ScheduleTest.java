@@ -28,7 +28,7 @@ class ScheduleTest {
         assertThat(schedule.pause()).isZero();
     }
 
-    /** HAProxy answers nothing else while it lists its servers. */
+    /** HAProxy responds to nothing else while it lists its servers. */
     @Test
     void looksThatTakeLongAreFurtherApart() {
         schedule.probeAfter(Duration.ofHours(1));

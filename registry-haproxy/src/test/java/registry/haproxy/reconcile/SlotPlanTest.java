@@ -42,7 +42,10 @@ class SlotPlanTest {
         return new Slot(3, number, "srv" + number, Endpoint.UNUSED, 5, 0, 1, 100, 0, 0);
     }
 
-    /** In service; 4 is what is left of "disabled" in the configuration. */
+    /**
+     * Returns a slot that is in service. The admin state 4 is left over from "disabled" in the
+     * configuration.
+     */
     private static Slot ready(int number, int last) {
         return new Slot(3, number, "srv" + number, endpoint(last), 4, 2, 1, 100, 0, 0);
     }
@@ -180,7 +183,7 @@ class SlotPlanTest {
                 .containsExactly("set server web/srv1 state maint");
     }
 
-    /** One of 900 requests met no server between the outs and the ins. */
+    /** With removals first, 1 of 900 requests found no server in between. */
     @Test
     void theLastOneThatServesWaitsForItsSuccessor() {
         SlotPlan plan = plan(List.of(member(2)), List.of(ready(1, 1), unused(2)));
@@ -193,7 +196,7 @@ class SlotPlanTest {
         List<DesiredServer> two = List.of(member(2), member(3));
         assertThat(commands(plan(two, List.of(ready(1, 1), ready(3, 3), unused(2))).outs()))
                 .containsExactly("set server web/srv1 state maint");
-        // Without room for all, the outs make it.
+        // If there are too few free slots, removals come first to make room.
         assertThat(commands(plan(two, List.of(ready(1, 1), unused(2))).outs()))
                 .containsExactly("set server web/srv1 state maint");
     }
@@ -204,7 +207,7 @@ class SlotPlanTest {
                 .containsExactly("shutdown sessions server web/srv1");
     }
 
-    /** HAProxy 2.6 never serves a server that was added with the word "enabled". */
+    /** HAProxy 2.6 never sends traffic to a server that was added with "enabled". */
     @Test
     void aDynamicServerIsAddedWithAllItsOptions() {
         SlotPlan plan = dynamic(List.of(member(1), member(2)), List.of(ready(1, 1)));
@@ -216,7 +219,9 @@ class SlotPlanTest {
         assertThat(plan.unplaced()).isEmpty();
     }
 
-    /** In a rolling update it has another port, and its predecessor still has connections. */
+    /**
+     * In a rolling update, the instance gets a new port while its old server still has connections.
+     */
     @Test
     void aNameThatIsTakenGetsANumber() {
         Slot old = new Slot(3, 70_000, "n1:w2", endpoint(7), 1, 0, 1, 9, 0, 0);
@@ -258,8 +263,8 @@ class SlotPlanTest {
     }
 
     /**
-     * Whatever comes and goes: one plan later HAProxy serves just the members, and nobody's slot
-     * was taken.
+     * From any random state, one plan must leave exactly the placed instances in service, without
+     * reusing a slot that has connections.
      */
     @Test
     void anyStateIsRightAfterOnePlan() {
@@ -319,7 +324,8 @@ class SlotPlanTest {
                         .as("seed %d", seed)
                         .isEqualTo(desiredServer.draining());
             }
-            // What went out in this plan may house in the next who found no slot.
+            // Unplaced instances may get the slots that this plan frees, so only complete plans
+            // must converge.
             if (plan.unplaced().isEmpty()) {
                 assertThat(plan(members, after, connected.toArray(String[]::new)).ins())
                         .as("seed %d", seed)
@@ -328,7 +334,7 @@ class SlotPlanTest {
         }
     }
 
-    /** The slots after HAProxy has carried out the plan. */
+    /** Simulates HAProxy, and returns the slots after the plan has been applied. */
     private static List<Slot> played(
             List<Slot> slots, SlotPlan plan, Set<String> connected, String seed) {
         Map<String, Slot> now = new LinkedHashMap<>();

@@ -81,7 +81,8 @@ class StatusBoardTest {
     @Test
     void requestsThatFailAreCountedWhateverTheChecksSay() throws IOException {
         List<Slot> slots = List.of(slot(1, 1, 0, 2, 6), slot(2, 2, 0, 2, 6));
-        // Both answer; then the first with errors, and the second no more.
+        // Both servers respond at first. Then the first returns errors and the second stops
+        // responding.
         failed(0, "web,srv1,50,50,0 web,srv2,50,50,0 web,BACKEND,100,100,0");
         assertThat(report(config(1), 2, slots).at("/services/0/failedPercent").asInt()).isZero();
         failed(4, "web,srv1,70,70,20 web,srv2,70,50,0 web,BACKEND,140,120,20");
@@ -92,12 +93,12 @@ class StatusBoardTest {
         web = report(config(1), 2, slots).at("/services/0");
         assertThat(web.path("failedPercent").asInt()).isEqualTo(100);
         assertThat(web.path("failingServers").toString()).isEqualTo("[\"n1/web\",\"n2/web\"]");
-        // A reload begins anew.
+        // A reload resets the counters.
         failed(11, "web,srv1,1,1,0 web,srv2,1,1,0 web,BACKEND,2,2,0");
         assertThat(report(config(1), 2, slots).at("/services/0/failedPercent").asInt()).isZero();
     }
 
-    /** Lets HAProxy have counted sessions, requests and errors some seconds after the start. */
+    /** Feeds the tracker HAProxy's session, request and error counters at the given time. */
     private void failed(int seconds, String rows) throws IOException {
         String reply = "# pxname,svname,stot,req_tot,hrsp_5xx\n" + rows.replace(' ', '\n');
         failed.look(
@@ -125,7 +126,7 @@ class StatusBoardTest {
                 .extracting(one -> one.path("server").asText() + " " + one.path("state").asText())
                 .containsExactly("n2/web down", "n4/web missing", "srv5 extra", "n0/web skipped");
         assertThat(web.path("differences").path(0).path("reason").asText())
-                .isEqualTo("can't connect");
+                .isEqualTo("connection failed");
     }
 
     @Test
@@ -149,7 +150,7 @@ class StatusBoardTest {
         assertThat(web.path("omittedDifferences").asInt()).isEqualTo(181);
     }
 
-    /** Sessions and keys as a registry has them. */
+    /** A fake registry that supports only sessions and key/value writes. */
     private static final class Store implements AutoCloseable {
         private final HttpServer server;
         private final Map<String, String> values = new ConcurrentHashMap<>();

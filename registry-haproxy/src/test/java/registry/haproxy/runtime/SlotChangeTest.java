@@ -11,7 +11,7 @@ import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
 
 class SlotChangeTest {
-    /** The replies of HAProxy 2.6 and 3.0 to a new address. */
+    /** The rows are replies of HAProxy 2.6 and 3.0 to an address change. */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',

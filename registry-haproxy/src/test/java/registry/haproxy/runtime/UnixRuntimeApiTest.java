@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Against a socket that behaves as HAProxy's does at its worst. */
+/** Tests against a fake socket that imitates HAProxy's failure modes. */
 class UnixRuntimeApiTest {
     @TempDir private Path folder;
     @AutoClose private ServerSocketChannel server;
@@ -39,7 +39,7 @@ class UnixRuntimeApiTest {
     }
 
     /**
-     * Accepts one client and sends it these pieces, one by one, without looking at what it says.
+     * Accepts one client and sends it the next reply after each command, whatever the command is.
      */
     private void talk(String... pieces) {
         Thread.ofVirtual()
@@ -51,7 +51,7 @@ class UnixRuntimeApiTest {
                                     ByteBuffer.wrap(piece.getBytes(StandardCharsets.US_ASCII)));
                         }
                     } catch (IOException e) {
-                        // The test is over.
+                        // The test has finished and closed the socket.
                     }
                 });
     }
@@ -76,11 +76,12 @@ class UnixRuntimeApiTest {
 
     @Test
     void silenceIsAnError() {
-        assertThatThrownBy(() -> api().connect()).hasMessageContaining("does not answer");
+        assertThatThrownBy(() -> api().connect()).hasMessageContaining("is not responding");
     }
 
     /**
-     * A stopped process accepts nobody: its queue fills, and a plain connect would wait for ever.
+     * A stopped process accepts no connections. Once its backlog is full, a plain connect would
+     * block forever.
      */
     @Test
     void aFullQueueIsAnError() throws IOException {

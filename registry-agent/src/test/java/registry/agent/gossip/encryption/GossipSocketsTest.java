@@ -37,7 +37,7 @@ class GossipSocketsTest {
     private static final String ONE = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
     private static final String TWO = "i0P+gFTkLPg0h53eNYjydg==";
 
-    /** What the transport says first: cookie, version, size of the address, address. */
+    /** The JGroups connection header: cookie, version, address length and address. */
     private static final byte[] GREETING =
             ByteBuffer.allocate(15)
                     .put("bela".getBytes(US_ASCII))
@@ -62,7 +62,7 @@ class GossipSocketsTest {
                 new Keyring.Config(key, true, true, false, false, List.of(allowed)), null);
     }
 
-    /** A member that notes who got in. */
+    /** A listening member that records the connections that it admits. */
     private final class Host {
         final GossipSockets sockets;
         final ServerSocket door;
@@ -79,7 +79,7 @@ class GossipSocketsTest {
                         admitted.add(door.accept());
                     }
                 } catch (IOException closed) {
-                    // The end of the test.
+                    // The server socket was closed at the end of the test.
                 }
             });
         }
@@ -104,7 +104,7 @@ class GossipSocketsTest {
             socket.connect(host.at(), 2_000);
             socket.getOutputStream().write(GREETING);
         } catch (IOException refused) {
-            // Reading shows it.
+            // The caller detects the rejection when it reads from the socket.
         }
         return socket;
     }
@@ -166,7 +166,7 @@ class GossipSocketsTest {
         var host = new Host(ring(ONE));
         Socket wrong = dial(new GossipSockets(ring(TWO)), host);
         Socket plain = dial(new GossipSockets(Keyring.off()), host);
-        // Knows the name of the key, which anybody can read on the wire, and not the key.
+        // The forger knows the key's ID, which is visible on the wire, but not the key.
         Socket forger = new Socket(LOOPBACK, host.door.getLocalPort());
         opened.push(forger);
         forger.getOutputStream().write(hello(GossipKey.of(ONE).id()));
@@ -189,7 +189,7 @@ class GossipSocketsTest {
                 .array();
     }
 
-    /** Whether the other side closes the connection. */
+    /** Returns whether the peer closes the connection. */
     private static boolean end(Socket socket) {
         try {
             return socket.getInputStream().read() < 0;
@@ -224,7 +224,7 @@ class GossipSocketsTest {
         assertThat(plain.admitted).isEmpty();
     }
 
-    /** All that a member has sent, sent again on another connection, opens nothing. */
+    /** Replays everything that a member sent on a new connection. */
     @Test
     void aRecordedConnectionCannotBeReplayed() throws Exception {
         var host = new Host(ring(ONE));
@@ -260,10 +260,10 @@ class GossipSocketsTest {
                 try {
                     outside.getInputStream().transferTo(inside.getOutputStream());
                 } catch (IOException over) {
-                    // The end of the test.
+                    // The socket was closed at the end of the test.
                 }
             });
-            // Hello, proof, and one frame with the greeting.
+            // Relay the hello message, the proof, and one frame with the connection header.
             byte[] all = new byte[45 + 32 + 2 + GREETING.length + 16];
             var in = new DataInputStream(inside.getInputStream());
             for (int[] part : new int[][] {{0, 45}, {45, all.length - 45}}) {
@@ -275,7 +275,7 @@ class GossipSocketsTest {
         return recorded.toByteArray();
     }
 
-    /** The transport's own acceptor would wait 2 s for each. */
+    /** The JGroups acceptor alone would block for two seconds on each silent client. */
     @Test
     void strangersWhoSayNothingHoldUpNobody() throws Exception {
         for (Keyring ring : List.of(ring(ONE), Keyring.off())) {
@@ -292,7 +292,9 @@ class GossipSocketsTest {
             dial(new GossipSockets(ring), host);
             assertThat(host.next()).isNotNull();
             assertThat(System.nanoTime() - began).isLessThan(SECONDS.toNanos(10));
-            assertThat(end(strangers.getFirst())).as("shown out in the end").isTrue();
+            assertThat(end(strangers.getFirst()))
+                    .as("a silent client is eventually disconnected")
+                    .isTrue();
         }
     }
 
@@ -317,7 +319,7 @@ class GossipSocketsTest {
         return socket;
     }
 
-    /** TCP answers for a frozen peer. */
+    /** The kernel completes the TCP handshake even if the peer process is frozen. */
     @Test
     void aFrozenPeerIsGivenUp() throws Exception {
         try (var frozen = new ServerSocket(0, 5, LOOPBACK)) {
@@ -328,7 +330,10 @@ class GossipSocketsTest {
         }
     }
 
-    /** A frozen peer with full buffers: whoever writes goes on, until the peer is given up. */
+    /**
+     * Writes to a peer that does not read must not block, and must fail once the send queue is
+     * full.
+     */
     @Test
     void aPeerThatTakesNothingHoldsUpNobody() throws Exception {
         for (Keyring ring : List.of(ring(ONE), Keyring.off())) {
@@ -344,7 +349,7 @@ class GossipSocketsTest {
                                     socket.getOutputStream().flush();
                                 }
                             })
-                    .hasMessage("the other side takes nothing");
+                    .hasMessage("send queue is full because the peer is not reading");
             assertThat(System.nanoTime() - began).isLessThan(SECONDS.toNanos(20));
             assertThat(socket.isClosed()).isTrue();
         }
@@ -362,7 +367,9 @@ class GossipSocketsTest {
         Socket here = host.next();
         assertThat(here).isNotNull();
         here.getInputStream().readNBytes(GREETING.length);
-        assertThat(say(old, old, new byte[0])).as("goes on until its key goes").isEmpty();
+        assertThat(say(old, old, new byte[0]))
+                .as("the connection stays open until its key is removed")
+                .isEmpty();
         ring.remove(ONE);
         assertThat(end(old)).isTrue();
         assertThat(say(fresh, here, new byte[] {7})).containsExactly(7);
@@ -380,7 +387,7 @@ class GossipSocketsTest {
                             ring(ONE).all(),
                             socket.getInputStream(),
                             socket.getOutputStream());
-            // The host registers the connection only after the greeting.
+            // The host registers the connection only after it has read the connection header.
             ring.remove(ONE);
             session.out().write(GREETING);
             session.out().flush();
@@ -404,7 +411,7 @@ class GossipSocketsTest {
                 }
                 socket.getOutputStream().write(junk);
             } catch (IOException shownOut) {
-                // As it should be.
+                // The host is expected to close the connection.
             }
         }
         dial(new GossipSockets(ring(ONE)), host);
