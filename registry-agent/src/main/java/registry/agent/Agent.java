@@ -103,7 +103,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         var shutdown = new Shutdown();
         try (var status = new SystemdStatus(systemd);
                 var agent = new Agent(sources, loaded, status, shutdown)) {
-            signals.end(shutdown, config.process());
+            signals.installShutdownHandlers(shutdown, config.process());
             Banner.print(System.out, config, agent.node(), agent.data.keyring.isOn());
             AgentLog.configure(config.log());
             loaded.warnings().forEach(warning -> log.warn("{}", warning));
@@ -121,7 +121,7 @@ public final class Agent implements AgentControl, AutoCloseable {
             if (gracefully && !shutdown.isBySignal()) {
                 agent.cluster.forgetCluster();
             }
-            shutdown.answerRequests();
+            shutdown.completeLeaveRequests();
             log.info("stopping: graceful={}", gracefully);
             return gracefully || shutdown.isBySignal() ? 0 : 1;
         } catch (IOException | UncheckedIOException e) {
@@ -326,7 +326,7 @@ public final class Agent implements AgentControl, AutoCloseable {
     @Override
     public void reload() {
         status.reloading();
-        AgentLog.openFileAgain();
+        AgentLog.reopenFile();
         try {
             reload.run();
             certificates.announce(cluster.members);

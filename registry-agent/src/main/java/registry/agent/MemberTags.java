@@ -32,7 +32,7 @@ final class MemberTags {
             tags.put("ft_si", "1");
             tags.put("wan_join_port", String.valueOf(config.ports().serfWan()));
             if (config.snapshotAgent() != null) {
-                SnapshotOwnerElection.announce(tags);
+                SnapshotOwnerElection.addCandidateTag(tags);
             }
         } else {
             tags.put("role", "node");

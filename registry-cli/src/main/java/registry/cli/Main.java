@@ -162,7 +162,7 @@ public final class Main {
                 // A virtual thread that compresses a large answer must not hold up all others.
                 System.setProperty("jdk.virtualThreadScheduler.parallelism", "2");
             }
-            AsyncLogStream.replaceStandardOutputs(AgentLog::dropped);
+            AsyncLogStream.replaceStandardOutputs(AgentLog::logDroppedLines);
         }
         int code = run(words);
         // An exit looks for a logger in all jars, which takes longer than asking an agent.

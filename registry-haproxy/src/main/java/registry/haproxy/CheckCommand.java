@@ -27,23 +27,27 @@ final class CheckCommand {
             System.out.print(ConfigSchema.text());
             return 0;
         }
-        Path file = HaproxyMain.file(flags);
-        ControllerConfig input = HaproxyMain.read(flags);
+        Path file = HaproxyMain.configFile(flags);
+        ControllerConfig baseConfig = HaproxyMain.readConfig(flags);
         // Add a dummy service for each publish rule, so that the rule is validated even if no
         // service matches it yet.
-        Map<String, Set<String>> any = new HashMap<>();
-        input.publish()
-                .forEach(rule -> any.put("check-" + any.size(), Set.of(rule.get("tag").asText())));
-        ControllerConfig config = PublishedServices.complete(input, any, Map.of());
-        String problem = ConfigFile.refusal(config);
+        Map<String, Set<String>> dummyServices = new HashMap<>();
+        baseConfig
+                .publish()
+                .forEach(rule ->
+                        dummyServices.put(
+                                "check-" + dummyServices.size(), Set.of(rule.get("tag").asText())));
+        ControllerConfig config =
+                PublishedServices.withPublished(baseConfig, dummyServices, Map.of());
+        String problem = ConfigFile.validationError(config);
         if (problem != null) {
             System.err.println(file + ": " + problem);
-            return HaproxyMain.BAD_INPUT;
+            return HaproxyMain.EXIT_USAGE;
         }
-        System.out.println(file + " is valid: services=" + input.services().size());
+        System.out.println(file + " is valid: services=" + baseConfig.services().size());
         var renderer = new ConfigRenderer(config);
         config.services().stream()
-                .filter(service -> renderer.isFirst(service) && !service.singleWriter())
+                .filter(service -> renderer.usesBalanceFirst(service) && !service.singleWriter())
                 .forEach(service ->
                         System.err.printf(
                                 "%s: warning: services.%s: with \"balance first\", each HAProxy may "
@@ -55,20 +59,20 @@ final class CheckCommand {
                     "%s: warning: single_writer cannot close connections in old workers without haproxy.master_socket or run -exec%n",
                     file);
         }
-        boolean filters = input.publish().stream().anyMatch(rule -> rule.has("filter"));
+        boolean hasRuleFilters = baseConfig.publish().stream().anyMatch(rule -> rule.has("filter"));
         try {
             // Query the registry, which validates the filter expressions. This also logs a warning
             // for each service without healthy instances.
-            CatalogWatches.ask(filters ? config : input);
+            CatalogWatches.fetch(hasRuleFilters ? config : baseConfig);
             return 0;
         } catch (IOException e) {
-            String why =
+            String message =
                     DurableFiles.explain(e)
                             .replaceFirst("services\\.\\S+:check-(\\d+)", "publish[$1]");
-            boolean refused = why.contains("boolean expression");
-            String warning = refused ? "" : "warning: ";
-            System.err.println(file + ": " + warning + why);
-            return refused ? HaproxyMain.BAD_INPUT : 0;
+            boolean isInvalidFilter = message.contains("boolean expression");
+            String warning = isInvalidFilter ? "" : "warning: ";
+            System.err.println(file + ": " + warning + message);
+            return isInvalidFilter ? HaproxyMain.EXIT_USAGE : 0;
         }
     }
 }

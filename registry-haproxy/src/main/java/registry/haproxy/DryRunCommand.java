@@ -9,8 +9,8 @@ import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.reconcile.ConfigRenderer;
-import registry.haproxy.reconcile.Engine;
 import registry.haproxy.reconcile.PublishedServices;
+import registry.haproxy.reconcile.Reconciler;
 import registry.haproxy.reconcile.RouteMaps;
 import registry.haproxy.reconcile.SlotLayout;
 import registry.haproxy.reconcile.SlotPlan;
@@ -27,8 +27,8 @@ final class DryRunCommand {
     private DryRunCommand() {}
 
     static int run(Flags flags) throws IOException, InterruptedException {
-        ControllerConfig config = PublishedServices.ask(HaproxyMain.read(flags));
-        var desired = CatalogWatches.ask(config);
+        ControllerConfig config = PublishedServices.fetch(HaproxyMain.readConfig(flags));
+        var desired = CatalogWatches.fetch(config);
         var renderer = new ConfigRenderer(config);
         var slotLayout = new SlotLayout(desired);
         Path socket = config.haproxy().socket();
@@ -37,15 +37,18 @@ final class DryRunCommand {
             Map<String, List<Slot>> actual = Slot.parse(session.send("show servers state"));
             List<SlotPlan> plans = SlotPlan.all(renderer, desired, actual, session);
             slotLayout.observe(config.services(), actual);
-            long version = print(renderer, slotLayout, actual);
-            commands(SlotPlan.changes(plans));
-            commands(RouteMaps.of(config).changes(session, actual.keySet()));
-            boolean loaded = ConfigRenderer.isSameStructure(Engine.version(session), version);
-            boolean roomy = plans.stream().allMatch(plan -> plan.unplaced().isEmpty());
+            long version = printConfig(renderer, slotLayout, actual);
+            printCommands(SlotPlan.changes(plans));
+            printCommands(RouteMaps.of(config).changes(session, actual.keySet()));
+            boolean loaded =
+                    ConfigRenderer.isSameStructure(Reconciler.readLoadedVersion(session), version);
+            boolean hasEnoughSlots = plans.stream().allMatch(plan -> plan.unplaced().isEmpty());
             System.out.println(
-                    loaded && roomy ? "# No reload is required." : "# A reload is required.");
+                    loaded && hasEnoughSlots
+                            ? "# No reload is required."
+                            : "# A reload is required.");
         } catch (IOException e) {
-            print(renderer, slotLayout, Map.of());
+            printConfig(renderer, slotLayout, Map.of());
             System.out.printf(
                     "# HAProxy is not responding on %s. It would start with the configuration above.%n",
                     socket);
@@ -53,15 +56,15 @@ final class DryRunCommand {
         return 0;
     }
 
-    private static long print(
+    private static long printConfig(
             ConfigRenderer renderer, SlotLayout slotLayout, Map<String, List<Slot>> actual) {
         List<ServiceConfig> services = renderer.config().services();
         long version = renderer.version(slotLayout.counts(services));
-        System.out.println(renderer.render(version, slotLayout.places(services, actual)));
+        System.out.println(renderer.render(version, slotLayout.assign(services, actual)));
         return version;
     }
 
-    private static void commands(List<SlotChange> changes) {
+    private static void printCommands(List<SlotChange> changes) {
         changes.forEach(
                 change -> change.commands().forEach(command -> System.out.println(command.text())));
     }

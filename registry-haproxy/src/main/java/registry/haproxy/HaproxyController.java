@@ -22,8 +22,8 @@ import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
-import registry.haproxy.reconcile.Engine;
 import registry.haproxy.reconcile.PublishedServices;
+import registry.haproxy.reconcile.Reconciler;
 import registry.haproxy.reconcile.Reloader;
 import registry.haproxy.reconcile.RemovedServices;
 import registry.haproxy.reconcile.ReportPublisher;
@@ -37,10 +37,10 @@ import registry.haproxy.runtime.WorkerApi;
 /** The running controller, which creates, starts and stops all components. */
 final class HaproxyController implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HaproxyController.class);
-    private static final Duration AFTER_FAILURE = Duration.ofSeconds(1);
+    private static final Duration RESTART_DELAY = Duration.ofSeconds(1);
 
     private final FileChannel lockFile;
-    private final Engine engine;
+    private final Reconciler reconciler;
     private final CatalogWatches catalogWatches;
     private final PublishedServices published;
     private final RemovedServices removed;
@@ -69,45 +69,51 @@ final class HaproxyController implements AutoCloseable {
      */
     HaproxyController(ControllerConfig config, boolean supervise, Redirect haproxyOutput)
             throws IOException {
-        Path data = config.dataDir();
-        Files.createDirectories(data);
-        lockFile = lock(data);
+        Path dataDir = config.dataDir();
+        Files.createDirectories(dataDir);
+        lockFile = lock(dataDir);
         HaproxyConfig haproxy = config.haproxy();
         Path masterSocket = masterSocket(config, supervise);
         process =
                 supervise && masterSocket != null
                         ? new HaproxyProcess(haproxy, masterSocket, haproxyOutput)
                         : null;
-        board = new StatusBoard(data);
+        board = new StatusBoard(dataDir);
         InetSocketAddress listen = config.listen();
         statusServer = listen == null ? null : new StatusServer(listen, board);
         DesiredState desired = DesiredState.of(config);
         RuntimeApi worker = WorkerApi.of(haproxy.socket(), masterSocket);
         var reloader = new Reloader(haproxy, MasterCli.of(masterSocket));
-        engine = new Engine(config, desired, worker, reloader, process, board, notifier);
-        catalogWatches = new CatalogWatches(desired, engine::wake);
-        publisher = new ReportPublisher(data, catalogWatches::clients, board::latest);
-        removed = new RemovedServices(config, desired, MasterCli.of(masterSocket), this::serve);
+        reconciler = new Reconciler(config, desired, worker, reloader, process, board, notifier);
+        catalogWatches = new CatalogWatches(desired, reconciler::wake);
+        publisher = new ReportPublisher(dataDir, catalogWatches::clients, board::latest);
+        removed =
+                new RemovedServices(config, desired, MasterCli.of(masterSocket), this::applyConfig);
         published =
-                new PublishedServices(config, desired, catalogWatches::clients, removed::replace);
-        published.replace(config);
+                new PublishedServices(
+                        config, desired, catalogWatches::clients, removed::updateConfig);
+        published.updateConfig(config);
     }
 
-    private void serve(ControllerConfig config) {
-        engine.replace(config);
-        catalogWatches.follow(config);
+    private void applyConfig(ControllerConfig config) {
+        reconciler.updateConfig(config);
+        catalogWatches.watch(config);
     }
 
     private static @Nullable Path masterSocket(ControllerConfig config, boolean supervise) {
-        Path given = config.haproxy().masterSocket();
-        return given == null && supervise ? config.dataDir().resolve("haproxy-master.sock") : given;
+        Path configured = config.haproxy().masterSocket();
+        return configured == null && supervise
+                ? config.dataDir().resolve("haproxy-master.sock")
+                : configured;
     }
 
     /** Locks the data directory, because two controllers would undo each other's changes. */
-    static FileChannel lock(Path data) throws IOException {
+    static FileChannel lock(Path dataDir) throws IOException {
         FileChannel channel =
                 FileChannel.open(
-                        data.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+                        dataDir.resolve("lock"),
+                        StandardOpenOption.CREATE,
+                        StandardOpenOption.WRITE);
         try {
             FileLock lock = channel.tryLock();
             if (lock != null) {
@@ -117,14 +123,14 @@ final class HaproxyController implements AutoCloseable {
             // This process already holds the lock. Report that like any other conflict.
         }
         channel.close();
-        throw new IOException("another registry-haproxy is already using data_dir " + data);
+        throw new IOException("another registry-haproxy is already using data_dir " + dataDir);
     }
 
     void start() {
         threads.add(Thread.ofVirtual().name("published").start(published));
         threads.add(Thread.ofVirtual().name("removed").start(removed));
         threads.add(Thread.ofVirtual().name("reports").start(publisher));
-        threads.add(Thread.ofPlatform().name("reconciler").start(this::follow));
+        threads.add(Thread.ofPlatform().name("reconciler").start(this::runReconciler));
     }
 
     /**
@@ -132,15 +138,15 @@ final class HaproxyController implements AutoCloseable {
      * controller and leaves HAProxy running. A supervised HAProxy would stop with the controller,
      * so in that case the reconciler is restarted instead.
      */
-    private void follow() {
+    private void runReconciler() {
         do {
             try {
-                engine.run();
+                reconciler.run();
                 return;
             } catch (RuntimeException | Error e) {
                 failed = true;
                 LOG.error("reconciler failed", e);
-                LockSupport.parkNanos(AFTER_FAILURE.toNanos());
+                LockSupport.parkNanos(RESTART_DELAY.toNanos());
                 failed = process == null;
             }
         } while (!failed);
@@ -154,9 +160,9 @@ final class HaproxyController implements AutoCloseable {
      * Applies a new configuration. Changes to sockets, file paths and the data directory take
      * effect only after a restart.
      */
-    void replace(ControllerConfig config) {
+    void updateConfig(ControllerConfig config) {
         notifier.reloading();
-        published.replace(config);
+        published.updateConfig(config);
         notifier.reloaded();
     }
 
@@ -169,10 +175,10 @@ final class HaproxyController implements AutoCloseable {
         threads.getLast().join();
     }
 
-    private static void end(Thread running) {
-        running.interrupt();
+    private static void stopThread(Thread thread) {
+        thread.interrupt();
         try {
-            running.join(Duration.ofSeconds(5));
+            thread.join(Duration.ofSeconds(5));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -180,18 +186,18 @@ final class HaproxyController implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        abandon();
+        detach();
         if (process != null && !failed) {
             process.close();
         }
     }
 
     /** Stops the controller but leaves a supervised HAProxy running. */
-    void abandon() throws IOException {
+    void detach() throws IOException {
         notifier.stopping();
-        threads.forEach(HaproxyController::end);
+        threads.forEach(HaproxyController::stopThread);
         try {
-            engine.finishWrites();
+            reconciler.finishWrites();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -22,8 +22,8 @@ import registry.haproxy.config.InvalidConfigException;
  * failed, and 2 for invalid arguments or an invalid configuration.
  */
 public final class HaproxyMain {
-    static final int FAILED = 1;
-    static final int BAD_INPUT = 2;
+    static final int EXIT_FAILURE = 1;
+    static final int EXIT_USAGE = 2;
     static final CommandSpecs COMMANDS = new CommandSpecs(HaproxyMain.class);
     private static final String PROGRAM = "registry-haproxy";
 
@@ -41,57 +41,57 @@ public final class HaproxyMain {
 
     private HaproxyMain() {}
 
-    public static void main(String[] words) {
+    public static void main(String[] args) {
         HostEnvironment.takeName(HaproxyMain.class);
         // The JVM's DNS cache would hide a changed record for longer than resolve_interval.
         Security.setProperty("networkaddress.cache.ttl", "0");
         Security.setProperty("networkaddress.cache.negative.ttl", "0");
-        if (words.length > 0 && words[0].equals("run")) {
+        if (args.length > 0 && args[0].equals("run")) {
             AsyncLogStream.replaceStandardOutputs(lines ->
                     LoggerFactory.getLogger(HaproxyMain.class)
                             .warn(
                                     "dropped log lines because the output was blocked: count={}",
                                     lines));
         }
-        System.exit(execute(words));
+        System.exit(execute(args));
     }
 
-    public static int execute(String... words) {
-        String name = words.length == 0 ? "" : words[0];
+    public static int execute(String... args) {
+        String name = args.length == 0 ? "" : args[0];
         Action action = ACTIONS.get(name);
         if (action == null) {
-            boolean asked = List.of("-h", "-help", "--help").contains(name);
-            (asked ? System.out : System.err)
+            boolean helpRequested = List.of("-h", "-help", "--help").contains(name);
+            (helpRequested ? System.out : System.err)
                     .printf(
                             "Usage: %s <command> [options]%n%nAvailable commands are:%n%s%n",
                             PROGRAM, COMMANDS.summaries(COMMANDS.names()));
-            return asked ? 0 : BAD_INPUT;
+            return helpRequested ? 0 : EXIT_USAGE;
         }
         try {
             Flags flags = COMMANDS.flags(name);
-            if (!flags.parse(List.of(words).subList(1, words.length), true)) {
+            if (!flags.parse(List.of(args).subList(1, args.length), true)) {
                 System.out.println(COMMANDS.usage(PROGRAM, name));
                 return 0;
             }
             if (!flags.arguments().isEmpty()) {
                 System.err.println(COMMANDS.usage(PROGRAM, name));
-                return BAD_INPUT;
+                return EXIT_USAGE;
             }
             return action.run(flags);
         } catch (IOException | InterruptedException | RuntimeException e) {
             System.err.println(DurableFiles.explain(e));
             return e instanceof InvalidConfigException || e instanceof Flags.UsageException
-                    ? BAD_INPUT
-                    : FAILED;
+                    ? EXIT_USAGE
+                    : EXIT_FAILURE;
         }
     }
 
-    static Path file(Flags flags) {
+    static Path configFile(Flags flags) {
         return Path.of(flags.get("config", "/etc/registry-haproxy.yaml"));
     }
 
     /** Sets the log level and reads the configuration file. */
-    static ControllerConfig read(Flags flags) {
+    static ControllerConfig readConfig(Flags flags) {
         Level level = Level.toLevel(flags.get("log-level", "info"), null);
         if (level == null) {
             throw new InvalidConfigException(
@@ -100,6 +100,7 @@ public final class HaproxyMain {
         }
         ((ch.qos.logback.classic.Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME))
                 .setLevel(level);
-        return ConfigReader.read(file(flags), Path.of(flags.get("as", file(flags).toString())));
+        return ConfigReader.read(
+                configFile(flags), Path.of(flags.get("as", configFile(flags).toString())));
     }
 }

@@ -16,9 +16,9 @@ final class ManualPages {
 
     private ManualPages() {}
 
-    public static void main(String[] words) {
+    public static void main(String[] args) {
         System.out.print(
-                switch (words[0]) {
+                switch (args[0]) {
                     case "man" -> PAGES.manual();
                     case "markdown" ->
                             new MarkdownReference(

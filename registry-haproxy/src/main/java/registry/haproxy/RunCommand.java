@@ -20,25 +20,25 @@ final class RunCommand {
 
     static int run(Flags flags) throws IOException, InterruptedException {
         var started = new CompletableFuture<HaproxyController>();
-        on("HUP", () -> reread(flags, started.join()));
-        on("USR1", () -> LOG.info("status report: {}", started.join().report()));
-        ControllerConfig config = HaproxyMain.read(flags);
-        var renderer =
+        onSignal("HUP", () -> reloadConfig(flags, started.join()));
+        onSignal("USR1", () -> LOG.info("status report: {}", started.join().report()));
+        ControllerConfig config = HaproxyMain.readConfig(flags);
+        var controller =
                 new HaproxyController(config, flags.isOn("exec"), ProcessBuilder.Redirect.INHERIT);
-        Runtime.getRuntime().addShutdownHook(Thread.ofPlatform().unstarted(() -> stop(renderer)));
-        renderer.start();
-        started.complete(renderer);
+        Runtime.getRuntime().addShutdownHook(Thread.ofPlatform().unstarted(() -> stop(controller)));
+        controller.start();
+        started.complete(controller);
         LOG.info(
                 "controller started: services={} agents={}",
                 config.services().size(),
                 config.agents());
-        renderer.join();
+        controller.join();
         // This is reached after a reconciler failure. On a signal, the shutdown hook sets the exit
         // code.
-        return HaproxyMain.FAILED;
+        return HaproxyMain.EXIT_FAILURE;
     }
 
-    private static void on(String signal, Runnable action) {
+    private static void onSignal(String signal, Runnable action) {
         try {
             SignalHandler.install(signal, action);
         } catch (ReflectiveOperationException e) {
@@ -49,27 +49,27 @@ final class RunCommand {
         }
     }
 
-    private static void reread(Flags flags, HaproxyController renderer) {
+    private static void reloadConfig(Flags flags, HaproxyController controller) {
         try {
-            renderer.replace(HaproxyMain.read(flags));
-            LOG.info("reloaded configuration: path={}", HaproxyMain.file(flags));
+            controller.updateConfig(HaproxyMain.readConfig(flags));
+            LOG.info("reloaded configuration: path={}", HaproxyMain.configFile(flags));
         } catch (InvalidConfigException e) {
             LOG.error(
                     "failed to reload configuration, keeping the previous one: path={} errors:\n{}",
-                    HaproxyMain.file(flags),
+                    HaproxyMain.configFile(flags),
                     e.getMessage());
         }
     }
 
-    private static void stop(HaproxyController renderer) {
+    private static void stop(HaproxyController controller) {
         try {
-            renderer.close();
+            controller.close();
         } catch (IOException e) {
             LOG.warn("failed to stop cleanly: error=\"{}\"", e.toString());
         }
         // Halt explicitly so that a requested stop exits with 0. The JVM's exit code would be 128
         // plus the signal number.
         AsyncLogStream.awaitWritten();
-        Runtime.getRuntime().halt(renderer.hasFailed() ? HaproxyMain.FAILED : 0);
+        Runtime.getRuntime().halt(controller.hasFailed() ? HaproxyMain.EXIT_FAILURE : 0);
     }
 }

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import registry.common.cli.Flags;
 import registry.common.os.DurableFiles;
 import registry.haproxy.config.ControllerConfig;
-import registry.haproxy.reconcile.Engine;
+import registry.haproxy.reconcile.Reconciler;
 import registry.haproxy.reconcile.StatusBoard;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.WorkerApi;
@@ -20,44 +20,50 @@ final class StatusCommand {
     private StatusCommand() {}
 
     static int run(Flags flags) throws IOException {
-        ControllerConfig config = HaproxyMain.read(flags);
+        ControllerConfig config = HaproxyMain.readConfig(flags);
         JsonNode report = StatusBoard.read(config.dataDir());
         long pid = report.path("pid").asLong();
-        boolean runs = pid != 0 && ProcessHandle.of(pid).map(ProcessHandle::isAlive).orElse(false);
-        tell(
+        boolean isRunning =
+                pid != 0 && ProcessHandle.of(pid).map(ProcessHandle::isAlive).orElse(false);
+        printLine(
                 "registry-haproxy: %s reloads=%s",
-                runs ? "pid=" + pid : "not running", report.path("reloads").asLong());
-        boolean right = report.has("services") && !report.hasNonNull("problem");
+                isRunning ? "pid=" + pid : "not running", report.path("reloads").asLong());
+        boolean ok = report.has("services") && !report.hasNonNull("problem");
         Path socket = config.haproxy().socket();
         try (RuntimeApi.Session session =
                 WorkerApi.of(socket, config.haproxy().masterSocket()).connect()) {
-            tell("haproxy: running config_version=%s", Engine.version(session));
+            printLine("haproxy: running config_version=%s", Reconciler.readLoadedVersion(session));
         } catch (IOException e) {
-            tell("haproxy: not responding on %s: %s", socket, DurableFiles.explain(e));
-            right = false;
+            printLine("haproxy: not responding on %s: %s", socket, DurableFiles.explain(e));
+            ok = false;
         }
         if (report.hasNonNull("problem")) {
-            tell("problem: %s since=%s", text(report, "problem"), text(report, "problemSince"));
+            printLine(
+                    "problem: %s since=%s", text(report, "problem"), text(report, "problemSince"));
         } else if (report.hasNonNull("lastError")) {
-            tell("last error: %s at=%s", text(report, "lastError"), text(report, "lastErrorAt"));
+            printLine(
+                    "last error: %s at=%s", text(report, "lastError"), text(report, "lastErrorAt"));
         }
-        report.path("unpublishedServices").forEach(one -> tell("not published: %s", one.asText()));
+        report.path("unpublishedServices")
+                .forEach(item -> printLine("not published: %s", item.asText()));
         report.path("expiringCertificates")
                 .properties()
-                .forEach(end ->
-                        tell("certificate: %s expires=%s", end.getKey(), end.getValue().asText()));
+                .forEach(certificate ->
+                        printLine(
+                                "certificate: %s expires=%s",
+                                certificate.getKey(), certificate.getValue().asText()));
         for (JsonNode service : report.path("services")) {
-            right &= service(service);
+            ok &= printService(service);
         }
-        return right ? 0 : HaproxyMain.FAILED;
+        return ok ? 0 : HaproxyMain.EXIT_FAILURE;
     }
 
     /**
      * Prints the status of one service. Returns false if HAProxy has missing or extra servers, or
      * if all instances were skipped.
      */
-    private static boolean service(JsonNode row) {
-        tell(
+    private static boolean printService(JsonNode row) {
+        printLine(
                 "service %s: instances=%s up=%s down=%s drained=%s skipped=%s%s",
                 text(row, "key"),
                 text(row, "instances"),
@@ -66,25 +72,25 @@ final class StatusCommand {
                 text(row, "drained"),
                 text(row, "skipped"),
                 row.path("stale").asBoolean() ? " stale (serving the last known instances)" : "");
-        row.path("servers").forEach(server -> tell("  %s", server.asText()));
+        row.path("servers").forEach(server -> printLine("  %s", server.asText()));
         if (row.hasNonNull("error")) {
-            tell("  query error: %s", text(row, "error"));
+            printLine("  query error: %s", text(row, "error"));
         }
         // If all instances are skipped, HAProxy has no server although the service has instances.
-        boolean right = row.path("instances").asInt() > 0 || row.path("skipped").asInt() == 0;
-        for (JsonNode one : row.path("differences")) {
-            String state = text(one, "state");
+        boolean ok = row.path("instances").asInt() > 0 || row.path("skipped").asInt() == 0;
+        for (JsonNode item : row.path("differences")) {
+            String state = text(item, "state");
             if (!state.equals("down")) {
-                tell(
+                printLine(
                         "  %s %s %s %s",
-                        state, text(one, "server"), text(one, "address"), text(one, "reason"));
+                        state, text(item, "server"), text(item, "address"), text(item, "reason"));
             }
-            right &= state.equals("down") || state.equals("skipped");
+            ok &= state.equals("down") || state.equals("skipped");
         }
-        return right;
+        return ok;
     }
 
-    private static void tell(String format, Object... values) {
+    private static void printLine(String format, Object... values) {
         System.out.printf(format + "%n", values);
     }
 

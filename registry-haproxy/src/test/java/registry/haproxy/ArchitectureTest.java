@@ -19,7 +19,7 @@ class ArchitectureTest {
 
     /** The root package wires the other packages together. */
     @ArchTest
-    static final ArchRule nobodyKnowsTheRoot =
+    static final ArchRule subpackagesDoNotDependOnRoot =
             noClasses()
                     .that()
                     .resideInAPackage("registry.haproxy.*..")
@@ -29,7 +29,7 @@ class ArchitectureTest {
 
     /** Configuration and catalog logic must be testable without HAProxy. */
     @ArchTest
-    static final ArchRule onlyTheEngineAndCommandsDriveHaproxy =
+    static final ArchRule configAndCatalogDoNotDependOnHaproxyRuntime =
             noClasses()
                     .that()
                     .resideInAnyPackage("registry.haproxy.config", "registry.haproxy.catalog")
@@ -47,7 +47,7 @@ class ArchitectureTest {
                     .resideInAPackage("registry.common.cli..");
 
     @ArchTest
-    static final ArchRule knowsOnlyThePublicApi =
+    static final ArchRule dependsOnlyOnPublicApi =
             classes()
                     .should()
                     .onlyDependOnClassesThat(

@@ -36,8 +36,8 @@ final class BackendServer implements AutoCloseable {
         this(name, 0);
     }
 
-    BackendServer(String name, int wantedPort) throws IOException {
-        this(name, wantedPort, ServerSocketFactory.getDefault(), Duration.ZERO);
+    BackendServer(String name, int requestedPort) throws IOException {
+        this(name, requestedPort, ServerSocketFactory.getDefault(), Duration.ZERO);
     }
 
     /** Creates a backend that delays its response to every path except the health endpoints. */
@@ -45,13 +45,14 @@ final class BackendServer implements AutoCloseable {
         this(name, 0, sockets, delay);
     }
 
-    private BackendServer(String name, int wantedPort, ServerSocketFactory sockets, Duration delay)
+    private BackendServer(
+            String name, int requestedPort, ServerSocketFactory sockets, Duration delay)
             throws IOException {
         this.name = name;
         this.delay = delay;
         server = sockets.createServerSocket();
         server.setReuseAddress(true);
-        server.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), wantedPort), 1024);
+        server.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), requestedPort), 1024);
         port = server.getLocalPort();
         Thread.ofVirtual().start(this::accept);
     }
@@ -100,20 +101,21 @@ final class BackendServer implements AutoCloseable {
     private void serve(Socket socket) {
         try (socket) {
             InputStream in = socket.getInputStream();
-            var head = new StringBuilder();
+            var headers = new StringBuilder();
             while (true) {
-                head.setLength(0);
-                while (head.length() < 4 || !head.substring(head.length() - 4).equals("\r\n\r\n")) {
+                headers.setLength(0);
+                while (headers.length() < 4
+                        || !headers.substring(headers.length() - 4).equals("\r\n\r\n")) {
                     int c = in.read();
                     if (c < 0) {
                         return;
                     }
-                    head.append((char) c);
+                    headers.append((char) c);
                 }
-                String text = head.toString().toLowerCase(Locale.ROOT);
+                String text = headers.toString().toLowerCase(Locale.ROOT);
                 boolean isCheck = text.startsWith("get /health");
                 if (!isCheck) {
-                    lastRequest = head.toString();
+                    lastRequest = headers.toString();
                     Thread.sleep(delay);
                 }
                 (isCheck ? checks : requests).incrementAndGet();

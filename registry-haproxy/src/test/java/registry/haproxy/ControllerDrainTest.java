@@ -21,21 +21,21 @@ import registry.haproxy.runtime.MasterCli;
 /** Tests for adding, draining and removing instances, individually and all together. */
 final class ControllerDrainTest extends ControllerFixture {
     @Test
-    void moreInstancesThanSlotsAreAReloadAndNoLoss() throws Exception {
+    void growsBackendWhenInstancesExceedSlots() throws Exception {
         registry.put("web", "w0", "127.0.0.1", 20000);
         start(web(""));
         awaitServing(20000);
         List<Integer> ports = new ArrayList<>(List.of(20000));
-        for (int more = 1; more < 20; more++) {
-            registry.put("web", "w" + more, "127.0.0.1", 20000 + more);
-            ports.add(20000 + more);
+        for (int i = 1; i < 20; i++) {
+            registry.put("web", "w" + i, "127.0.0.1", 20000 + i);
+            ports.add(20000 + i);
         }
         awaitServing(ports.toArray(Integer[]::new));
         assertThat(file()).contains("server srv20 ");
     }
 
     @Test
-    void warningAndMaintenanceFollowTheirPolicy() throws Exception {
+    void appliesWarningWeightAndDrainsInMaintenance() throws Exception {
         String entry =
                 """
                 {"Node":{"Node":"n1","Address":"127.0.0.1"},
@@ -60,38 +60,38 @@ final class ControllerDrainTest extends ControllerFixture {
 
     /** The slot of a removed instance is not reused until its connections have closed. */
     @Test
-    void aRequestInFlightIsFinishedBeforeItsSlotIsFreed() throws Exception {
+    void finishesRequestBeforeFreeingSlot() throws Exception {
         try (var slow = new BackendServer("slow")) {
             registry.put("web", "w1", "127.0.0.1", slow.port());
             start(web("on_empty: drop"));
             awaitServing(slow.port());
-            CompletableFuture<String> answer = askSlow();
+            CompletableFuture<String> response = sendSlowRequest();
             await().atMost(5, SECONDS).until(() -> slow.requests() == 1);
             registry.remove("web", "w1");
             awaitServing();
             await().atMost(10, SECONDS).until(() -> server(slow.port()).sinceChange() >= 4);
             slow.release();
-            assertThat(answer.get(5, SECONDS)).startsWith("HTTP/1.1 200").endsWith("slow");
+            assertThat(response.get(5, SECONDS)).startsWith("HTTP/1.1 200").endsWith("slow");
             await().atMost(5, SECONDS).until(() -> server(1).isUnused());
         }
     }
 
     @Test
-    void aRequestThatOutlastsTheDrainTimeIsEnded() throws Exception {
+    void abortsRequestAfterDrainTime() throws Exception {
         try (var slow = new BackendServer("slow")) {
             registry.put("web", "w1", "127.0.0.1", slow.port());
             start(web("on_empty: drop\ndrain: 2s\nbackend: [\"retries 0\"]"));
             awaitServing(slow.port());
-            CompletableFuture<String> answer = askSlow();
+            CompletableFuture<String> response = sendSlowRequest();
             await().atMost(5, SECONDS).until(() -> slow.requests() == 1);
             registry.remove("web", "w1");
-            assertThat(answer.get(10, SECONDS)).doesNotStartWith("HTTP/1.1 200");
+            assertThat(response.get(10, SECONDS)).doesNotStartWith("HTTP/1.1 200");
             slow.release();
         }
     }
 
     @Test
-    void allInstancesReplacedAtOnceNeedNoMoreSlots() throws Exception {
+    void replacesAllInstancesWithoutReload() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
         registry.put("web", "w2", "127.0.0.1", 20002);
         start(web("slots: 2"));
@@ -105,7 +105,7 @@ final class ControllerDrainTest extends ControllerFixture {
     }
 
     @Test
-    void dynamicServersComeAndGoWithoutAReload() throws Exception {
+    void addsAndRemovesDynamicServersWithoutReload() throws Exception {
         try (var one = new BackendServer("one");
                 var two = new BackendServer("two")) {
             start(web("servers: dynamic"));
@@ -114,25 +114,26 @@ final class ControllerDrainTest extends ControllerFixture {
             awaitServing(one.port());
             List<Integer> ports = new ArrayList<>(List.of(one.port(), two.port()));
             registry.put("web", "w2", "127.0.0.1", two.port());
-            for (int more = 0; more < 20; more++) {
-                registry.put("web", "m" + more, "127.0.0.1", 20000 + more);
-                ports.add(20000 + more);
+            for (int i = 0; i < 20; i++) {
+                registry.put("web", "m" + i, "127.0.0.1", 20000 + i);
+                ports.add(20000 + i);
             }
             awaitServing(ports.toArray(Integer[]::new));
-            for (int more = 0; more < 20; more++) {
-                registry.remove("web", "m" + more);
+            for (int i = 0; i < 20; i++) {
+                registry.remove("web", "m" + i);
             }
             awaitServing(one.port(), two.port());
             try (var load = new LoadClient(frontend, 100)) {
                 await().atMost(10, SECONDS)
-                        .until(() -> load.answersOf("one") > 10 && load.answersOf("two") > 10);
+                        .until(() ->
+                                load.responsesFrom("one") > 10 && load.responsesFrom("two") > 10);
                 load.close();
                 assertThat(load.failures()).isEmpty();
             }
             registry.remove("web", "w1");
             awaitServing(two.port());
             boolean canDelete =
-                    HaproxyVersion.ofProgram(RealHaproxy.binary())
+                    HaproxyVersion.ofBinary(RealHaproxy.binary())
                             .filter(version -> version.compareTo(Version.parse("3.0.6")) >= 0)
                             .isPresent();
             await().atMost(15, SECONDS)
@@ -144,7 +145,7 @@ final class ControllerDrainTest extends ControllerFixture {
                                     .contains("server n1:w2 127.0.0.1:" + two.port() + " id ")
                                     .doesNotContain(Endpoint.UNUSED.toString()));
             // Dynamic servers must survive a reload that happens for another reason.
-            renderer.replace(
+            controller.updateConfig(
                     config(
                             web(
                                     "servers: dynamic\nbackend: [\"http-response set-header X-Other 1\"]")));
@@ -155,7 +156,7 @@ final class ControllerDrainTest extends ControllerFixture {
     }
 
     private List<String> servers() {
-        return RealHaproxy.ask(folder.resolve("ha.sock"), "show servers state web")
+        return RealHaproxy.send(directory.resolve("ha.sock"), "show servers state web")
                 .orElse("")
                 .lines()
                 .filter(line -> line.matches("\\d+ web \\d+ (?!present-worker).*"))
@@ -166,7 +167,7 @@ final class ControllerDrainTest extends ControllerFixture {
      * With a static algorithm such as {@code source}, HAProxy rejects weight changes at run time.
      */
     @Test
-    void whatHaproxyRefusesAtRunTimeComesByAReload() throws Exception {
+    void reloadsWhenHaproxyRejectsRuntimeChange() throws Exception {
         String entry =
                 """
                 {"Node":{"Node":"n1","Address":"127.0.0.1"},
@@ -199,13 +200,15 @@ final class ControllerDrainTest extends ControllerFixture {
 
     /** The agent reports half the weight and the drain state. */
     @Test
-    void whatAnAgentSaysStays() throws Exception {
+    void preservesStateReportedByAgentCheck() throws Exception {
         try (var agent = new ServerSocket(0, 100, InetAddress.getLoopbackAddress())) {
             Thread.ofVirtual()
                     .start(() -> {
                         while (!agent.isClosed()) {
-                            try (Socket asked = agent.accept()) {
-                                asked.getOutputStream().write("50% drain\n".getBytes(US_ASCII));
+                            try (Socket connection = agent.accept()) {
+                                connection
+                                        .getOutputStream()
+                                        .write("50% drain\n".getBytes(US_ASCII));
                             } catch (IOException e) {
                                 // HAProxy may have closed the connection.
                             }
@@ -230,7 +233,7 @@ final class ControllerDrainTest extends ControllerFixture {
     }
 
     @Test
-    void maintenanceDrainsAndThenLeaves() throws Exception {
+    void drainsAndThenRemovesInstanceInMaintenance() throws Exception {
         String entry =
                 """
                 {"Node":{"Node":"n1","Address":"127.0.0.1"},

@@ -29,7 +29,7 @@ import registry.haproxy.runtime.UnixRuntimeApi;
  */
 final class ControllerFaultTest extends ControllerFixture {
     @Test
-    void aKilledBackendFailsNoRequestAndIsOut() throws Exception {
+    void failsNoRequestWhenInstanceIsKilled() throws Exception {
         try (var one = new BackendServer("one");
                 var two = new BackendServer("two");
                 var three = new BackendServer("three")) {
@@ -40,7 +40,7 @@ final class ControllerFaultTest extends ControllerFixture {
             awaitServing(one.port(), two.port(), three.port());
             int before;
             try (var load = new LoadClient(frontend, 200)) {
-                await().atMost(10, SECONDS).until(() -> load.answersOf("two") > 50);
+                await().atMost(10, SECONDS).until(() -> load.responsesFrom("two") > 50);
                 two.kill();
                 before = load.sent();
                 await().atMost(10, SECONDS).until(() -> state("web", two.port()) == 0);
@@ -58,7 +58,7 @@ final class ControllerFaultTest extends ControllerFixture {
      * maintenance.
      */
     @Test
-    void ofTwoRegistrationsWithOneAddressTheOneInServiceCounts() throws Exception {
+    void prefersActiveRegistrationWhenAddressesCollide() throws Exception {
         String entry =
                 """
                 {"Node":{"Node":"n1","Address":"127.0.0.1"},
@@ -70,17 +70,17 @@ final class ControllerFaultTest extends ControllerFixture {
             registry.putRaw("web", "w2", entry.formatted(2, one.port(), 1, "passing"));
             start(web(""));
             awaitServing(one.port());
-            await().atMost(5, SECONDS).until(() -> answer(frontend, "x", "/").endsWith("one"));
+            await().atMost(5, SECONDS).until(() -> httpGet(frontend, "x", "/").endsWith("one"));
             registry.putRaw("web", "w1", entry.formatted(1, one.port(), 0, "passing"));
             registry.putRaw("web", "w3", entry.formatted(3, one.port(), 1, "critical"));
             await().atMost(5, SECONDS).until(() -> status().contains("n1/w3"));
-            assertThat(answer(frontend, "x", "/")).endsWith("one");
+            assertThat(httpGet(frontend, "x", "/")).endsWith("one");
         }
     }
 
     /** Other processes may reuse their ports moments later. */
     @Test
-    void servicesThatAreStoppedTogetherAreServedNoMore() throws Exception {
+    void stopsServingServicesDeregisteredTogether() throws Exception {
         try (var one = new BackendServer("one")) {
             registry.put("web", "w1", "127.0.0.1", one.port());
             registry.put("b", "b1", "127.0.0.1", 20001);
@@ -89,18 +89,18 @@ final class ControllerFaultTest extends ControllerFixture {
                     web("")
                             + "b: {bind: '127.0.0.1:%d'}\nc: {bind: '127.0.0.1:%d'}"
                                     .formatted(RealHaproxy.freePort(), RealHaproxy.freePort()));
-            await().atMost(15, SECONDS).until(() -> answer(frontend, "x", "/").endsWith("one"));
+            await().atMost(15, SECONDS).until(() -> httpGet(frontend, "x", "/").endsWith("one"));
             registry.remove("b", "b1");
             registry.remove("c", "c1");
             registry.remove("web", "w1");
             await().atMost(10, SECONDS)
-                    .until(() -> answer(frontend, "x", "/").startsWith("HTTP/1.1 503"));
+                    .until(() -> httpGet(frontend, "x", "/").startsWith("HTTP/1.1 503"));
         }
     }
 
     private int state(String backend, int port) throws IOException {
         try (RuntimeApi.Session session =
-                new UnixRuntimeApi(folder.resolve("ha.sock"), Duration.ofSeconds(2)).connect()) {
+                new UnixRuntimeApi(directory.resolve("ha.sock"), Duration.ofSeconds(2)).connect()) {
             return Slot.parse(session.send("show servers state " + backend)).get(backend).stream()
                     .filter(slot -> slot.endpoint().port() == port)
                     .mapToInt(Slot::operational)
@@ -110,7 +110,7 @@ final class ControllerFaultTest extends ControllerFixture {
     }
 
     @Test
-    void anIndexThatGoesBackIsReadAnew() throws Exception {
+    void resyncsWhenIndexGoesBackward() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(web(""));
         awaitServing(20001);
@@ -120,14 +120,14 @@ final class ControllerFaultTest extends ControllerFixture {
     }
 
     @Test
-    void hostileInstancesCostNobodyElse() throws Exception {
-        int stolen = RealHaproxy.freePort();
+    void maliciousRegistrationsDoNotAffectOtherInstances() throws Exception {
+        int injectedPort = RealHaproxy.freePort();
         registry.put("web", "good", "127.0.0.1", 20001);
         registry.put(
                 "web",
                 "newline",
                 "127.0.0.1:80 check\n    server evil 127.0.0.1:12\nlisten pwned\n    bind 127.0.0.1:"
-                        + stolen
+                        + injectedPort
                         + "\n#",
                 20002);
         registry.put("web", "semicolon", "127.0.0.1; shutdown sessions server web/srv1", 20003);
@@ -159,7 +159,7 @@ final class ControllerFaultTest extends ControllerFixture {
         awaitServing(20001, 20008, 20012, 20013, 20014);
         registry.put("web", "later", "127.0.0.1", 20011);
         awaitServing(20001, 20008, 20011, 20012, 20013, 20014);
-        assertThat(RealHaproxy.isListening(stolen)).isFalse();
+        assertThat(RealHaproxy.isListening(injectedPort)).isFalse();
         await().atMost(5, SECONDS)
                 .untilAsserted(() ->
                         assertThat(status())
@@ -179,7 +179,7 @@ final class ControllerFaultTest extends ControllerFixture {
     }
 
     @Test
-    void haproxyKilledIsBackWithThePresentMembers() throws Exception {
+    void restartsKilledHaproxyWithCurrentInstances() throws Exception {
         try (var one = new BackendServer("one");
                 var two = new BackendServer("two")) {
             registry.put("web", "w1", "127.0.0.1", 20001);
@@ -201,7 +201,8 @@ final class ControllerFaultTest extends ControllerFixture {
             await().atMost(10, SECONDS).until(() -> RealHaproxy.isListening(frontend));
             try (var load = new LoadClient(frontend, 100)) {
                 await().atMost(10, SECONDS)
-                        .until(() -> load.answersOf("one") > 10 && load.answersOf("two") > 10);
+                        .until(() ->
+                                load.responsesFrom("one") > 10 && load.responsesFrom("two") > 10);
                 load.close();
                 assertThat(load.failures()).isEmpty();
             }
@@ -210,11 +211,11 @@ final class ControllerFaultTest extends ControllerFixture {
     }
 
     @Test
-    void haproxyThatIsNotOursIsFollowedThroughItsRestarts() throws Exception {
+    void keepsExternalHaproxyInSyncAcrossRestarts() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
-        renderer = new HaproxyController(config(web("")), false, Redirect.DISCARD);
-        renderer.start();
-        await().atMost(10, SECONDS).until(() -> Files.exists(folder.resolve("haproxy.cfg")));
+        controller = new HaproxyController(config(web("")), false, Redirect.DISCARD);
+        controller.start();
+        await().atMost(10, SECONDS).until(() -> Files.exists(directory.resolve("haproxy.cfg")));
         Process first = startHaproxy();
         try {
             awaitServing(20001);
@@ -232,9 +233,11 @@ final class ControllerFaultTest extends ControllerFixture {
         try {
             await().atMost(5, SECONDS).until(() -> !serving("web").contains(-1));
             assertThat(serving("web")).containsExactly(20002);
-            renderer.replace(config(web("backend: [\"http-response set-header X-Other 1\"]")));
-            long before = loaded();
-            await().atMost(10, SECONDS).until(() -> loaded() > 0 && loaded() != before);
+            controller.updateConfig(
+                    config(web("backend: [\"http-response set-header X-Other 1\"]")));
+            long before = loadedVersion();
+            await().atMost(10, SECONDS)
+                    .until(() -> loadedVersion() > 0 && loadedVersion() != before);
         } finally {
             second.destroy();
             second.waitFor();
@@ -246,61 +249,65 @@ final class ControllerFaultTest extends ControllerFixture {
                         RealHaproxy.binary(),
                         "-W",
                         "-S",
-                        folder.resolve("master.sock") + ",level,admin,mode,600",
+                        directory.resolve("master.sock") + ",level,admin,mode,600",
                         "-f",
-                        folder.resolve("haproxy.cfg").toString())
+                        directory.resolve("haproxy.cfg").toString())
                 .redirectErrorStream(true)
-                .redirectOutput(Redirect.appendTo(folder.resolve("haproxy.log").toFile()))
+                .redirectOutput(Redirect.appendTo(directory.resolve("haproxy.log").toFile()))
                 .start();
     }
 
     @Test
-    void aConfigurationThatHaproxyRefusesChangesNothing() throws Exception {
+    void keepsRunningConfigurationWhenValidationFails() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(web(""));
         awaitServing(20001);
-        long before = loaded();
-        renderer.replace(config(web("backend: [\"unheard-of keyword\"]")));
+        long before = loadedVersion();
+        controller.updateConfig(config(web("backend: [\"unheard-of keyword\"]")));
         await().atMost(5, SECONDS).until(() -> status().contains("unknown keyword"));
         registry.put("web", "w2", "127.0.0.1", 20002);
         awaitServing(20001, 20002);
-        assertThat(loaded()).isEqualTo(before);
+        assertThat(loadedVersion()).isEqualTo(before);
         assertThat(file()).doesNotContain("unheard-of keyword");
     }
 
     /** {@code haproxy -c} binds no ports, so a port conflict is detected only by the reload. */
     @Test
-    void aLoadThatFailsLeavesTheOldOneServingAndOnDisk() throws Exception {
+    void restoresPreviousConfigurationWhenReloadFails() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(web(""));
         awaitServing(20001);
-        long before = loaded();
-        try (var taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            renderer.replace(
-                    config(web("") + "other:\n  bind: 127.0.0.1:" + taken.getLocalPort() + "\n"));
+        long before = loadedVersion();
+        try (var portInUse = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            controller.updateConfig(
+                    config(
+                            web("")
+                                    + "other:\n  bind: 127.0.0.1:"
+                                    + portInUse.getLocalPort()
+                                    + "\n"));
             await().atMost(15, SECONDS).until(() -> status().contains("could not load"));
             assertThat(file()).doesNotContain("frontend other");
         }
-        assertThat(loaded()).isEqualTo(before);
+        assertThat(loadedVersion()).isEqualTo(before);
         registry.put("web", "w2", "127.0.0.1", 20002);
         awaitServing(20001, 20002);
-        renderer.replace(config(web("")));
+        controller.updateConfig(config(web("")));
         await().atMost(10, SECONDS).until(() -> status().contains("\"problem\": null"));
     }
 
     @Test
-    void whatSomebodyElseDidAtTheSocketIsPutRight() throws Exception {
+    void revertsManualRuntimeApiChanges() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
         registry.put("web", "w2", "127.0.0.1", 20002);
         start(web(""));
         awaitServing(20001, 20002);
-        RealHaproxy.ask(folder.resolve("ha.sock"), "set server web/srv1 state maint");
-        RealHaproxy.ask(folder.resolve("ha.sock"), "set server web/srv3 state ready");
+        RealHaproxy.send(directory.resolve("ha.sock"), "set server web/srv1 state maint");
+        RealHaproxy.send(directory.resolve("ha.sock"), "set server web/srv3 state ready");
         awaitServing(20001, 20002);
     }
 
     @Test
-    void aFrontendThatTakesNobodyIsAProblem() throws Exception {
+    void reportsFrontendThatAcceptsNoConnections() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(web("frontend: [maxconn 1]"));
         awaitServing(20001);
@@ -310,45 +317,45 @@ final class ControllerFaultTest extends ControllerFixture {
                             status().contains("all 1 connections of frontend web:in are in use"));
             assertThat(client.isConnected()).isTrue();
         }
-        RealHaproxy.ask(folder.resolve("ha.sock"), "disable frontend web:in");
+        RealHaproxy.send(directory.resolve("ha.sock"), "disable frontend web:in");
         await().atMost(10, SECONDS)
                 .until(() ->
                         status().contains(
                                         "frontend web:in is not accepting connections: status PAUSED"));
-        RealHaproxy.ask(folder.resolve("ha.sock"), "enable frontend web:in");
+        RealHaproxy.send(directory.resolve("ha.sock"), "enable frontend web:in");
         await().atMost(10, SECONDS).until(() -> status().contains("\"problem\": null"));
     }
 
     @Test
-    void aSocketWhoseFileIsGoneIsDoneWithout() throws Exception {
+    void fallsBackToMasterWhenSocketFileIsDeleted() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(web(""));
         awaitServing(20001);
         await().atMost(5, SECONDS).until(() -> masterPid() > 0);
-        Files.delete(folder.resolve("ha.sock"));
+        Files.delete(directory.resolve("ha.sock"));
         registry.put("web", "w2", "127.0.0.1", 20002);
         await().atMost(10, SECONDS)
                 .until(() -> throughMaster("@1 show servers state web").contains(" 20002 "));
-        renderer.replace(config(web("backend: [\"http-response set-header X-Other 1\"]")));
+        controller.updateConfig(config(web("backend: [\"http-response set-header X-Other 1\"]")));
         await().atMost(10, SECONDS).until(() -> status().contains("\"reloads\": 1"));
     }
 
     private String throughMaster(String command) throws IOException {
-        return new UnixRuntimeApi(folder.resolve("master.sock"), Duration.ofSeconds(2))
-                .ask(command);
+        return new UnixRuntimeApi(directory.resolve("master.sock"), Duration.ofSeconds(2))
+                .sendOnce(command);
     }
 
     /**
      * An HAProxy left over from a killed controller keeps serving and is not started a second time.
      */
     @Test
-    void haproxyThatRunsAlreadyIsTakenOver() throws Exception {
+    void adoptsRunningHaproxy() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(web(""));
         awaitServing(20001);
         await().atMost(5, SECONDS).until(() -> masterPid() > 0);
         long pid = masterPid();
-        renderer.abandon();
+        controller.detach();
         registry.put("web", "w2", "127.0.0.1", 20002);
         start(web(""));
         awaitServing(20001, 20002);
@@ -360,8 +367,8 @@ final class ControllerFaultTest extends ControllerFixture {
 
     /** The test mounts a tmpfs that is small enough to fill with one file. */
     @Test
-    void aFullDiskDelaysTheFileAndNothingElse() throws Exception {
-        Path disk = Files.createDirectory(folder.resolve("disk"));
+    void keepsUpdatingServersWhenDiskIsFull() throws Exception {
+        Path disk = Files.createDirectory(directory.resolve("disk"));
         assumeTrue(
                 succeeds("mount", "-t", "tmpfs", "-o", "size=256k", "tmpfs", disk.toString()),
                 "mounting requires root");
@@ -371,21 +378,21 @@ final class ControllerFaultTest extends ControllerFixture {
                             .replace("data_dir: data", "data_dir: disk/data")
                             .replace("config: haproxy.cfg", "config: disk/haproxy.cfg");
             registry.put("web", "w1", "127.0.0.1", 20001);
-            renderer =
+            controller =
                     new HaproxyController(
-                            ConfigReader.parse(folder.resolve("input.yaml"), text),
+                            ConfigReader.parse(directory.resolve("input.yaml"), text),
                             true,
-                            Redirect.appendTo(folder.resolve("haproxy.log").toFile()));
-            renderer.start();
+                            Redirect.appendTo(directory.resolve("haproxy.log").toFile()));
+            controller.start();
             awaitServing(20001);
-            await().atMost(10, SECONDS).until(() -> !renderer.report().hasNonNull("problem"));
+            await().atMost(10, SECONDS).until(() -> !controller.report().hasNonNull("problem"));
             assertThatThrownBy(() -> Files.write(disk.resolve("filler"), new byte[1 << 20]))
                     .hasMessageContaining("No space left");
             registry.put("web", "w2", "127.0.0.1", 20002);
             awaitServing(20001, 20002);
             await().atMost(10, SECONDS)
                     .until(() ->
-                            renderer.report().path("problem").asText().contains("No space left"));
+                            controller.report().path("problem").asText().contains("No space left"));
             // HAProxy exits while the disk is full, and must be restarted with the outdated file.
             MasterCli.Processes before = processes();
             before.workers().forEach(RealHaproxy::kill);
@@ -393,11 +400,11 @@ final class ControllerFaultTest extends ControllerFixture {
             await().atMost(10, SECONDS).until(() -> masterPid() > 0 && masterPid() != before.pid());
             awaitServing(20001, 20002);
             Files.delete(disk.resolve("filler"));
-            await().atMost(10, SECONDS).until(() -> !renderer.report().hasNonNull("problem"));
+            await().atMost(10, SECONDS).until(() -> !controller.report().hasNonNull("problem"));
             assertThat(Files.readString(disk.resolve("haproxy.cfg"))).contains(":20002 id");
             assertThat(Files.readString(disk.resolve("data/last-good.json"))).contains("20002");
         } finally {
-            renderer.close();
+            controller.close();
             succeeds("umount", "-l", disk.toString());
         }
     }
@@ -413,26 +420,27 @@ final class ControllerFaultTest extends ControllerFixture {
 
     /** The kernel still accepts connections for a stopped process, but no reply arrives. */
     @Test
-    void aFrozenHaproxyIsReported() throws Exception {
+    void reportsFrozenHaproxy() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(web(""));
         awaitServing(20001);
         Long worker = processes().workers().iterator().next();
-        await().atMost(10, SECONDS).until(() -> !renderer.report().hasNonNull("problem"));
+        await().atMost(10, SECONDS).until(() -> !controller.report().hasNonNull("problem"));
         assertThat(succeeds("kill", "-STOP", worker.toString())).isTrue();
         await().atMost(10, SECONDS)
                 .until(() ->
-                        renderer.report()
+                        controller
+                                .report()
                                 .path("problem")
                                 .asText()
                                 .contains("HAProxy is not responding"));
-        assertThat(renderer.report().toString()).contains("HAProxy is not responding");
+        assertThat(controller.report().toString()).contains("HAProxy is not responding");
         assertThat(succeeds("kill", "-CONT", worker.toString())).isTrue();
-        await().atMost(10, SECONDS).until(() -> !renderer.report().hasNonNull("problem"));
+        await().atMost(10, SECONDS).until(() -> !controller.report().hasNonNull("problem"));
     }
 
     /** Returns a configuration with null settings, which makes the reconciler crash. */
-    private ControllerConfig impossible() {
+    private ControllerConfig crashingConfig() {
         ControllerConfig config = config(web(""));
         return new ControllerConfig(
                 config.file(),
@@ -450,25 +458,25 @@ final class ControllerFaultTest extends ControllerFixture {
     }
 
     @Test
-    void anEngineThatFailsRunsAgainAndHaproxyServesOn() throws Exception {
+    void restartsFailedReconcilerWhenSupervisingHaproxy() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(web(""));
         awaitServing(20001);
         long pid = processes().pid();
-        renderer.replace(impossible());
-        await().atMost(10, SECONDS).until(renderer::hasFailed);
-        renderer.replace(config(web("")));
+        controller.updateConfig(crashingConfig());
+        await().atMost(10, SECONDS).until(controller::hasFailed);
+        controller.updateConfig(config(web("")));
         registry.put("web", "w2", "127.0.0.1", 20002);
         awaitServing(20001, 20002);
         assertThat(masterPid()).isEqualTo(pid);
     }
 
     @Test
-    void withoutAHaproxyOfItsOwnTheCompanionEndsWithItsEngine() throws Exception {
-        renderer = new HaproxyController(config(web("")), false, Redirect.DISCARD);
-        renderer.start();
-        renderer.replace(impossible());
-        renderer.join();
-        assertThat(renderer.hasFailed()).isTrue();
+    void stopsOnReconcilerFailureWhenHaproxyIsExternal() throws Exception {
+        controller = new HaproxyController(config(web("")), false, Redirect.DISCARD);
+        controller.start();
+        controller.updateConfig(crashingConfig());
+        controller.join();
+        assertThat(controller.hasFailed()).isTrue();
     }
 }

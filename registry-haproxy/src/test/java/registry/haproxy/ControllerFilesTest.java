@@ -14,9 +14,9 @@ import registry.haproxy.config.ConfigReader;
 /** Tests with user-managed configuration files and certificates. */
 final class ControllerFilesTest extends ControllerFixture {
     @Test
-    void theUsersFilesAndRulesWin() throws Exception {
+    void userFilesAndRulesTakePrecedence() throws Exception {
         Files.writeString(
-                folder.resolve("own.cfg"),
+                directory.resolve("own.cfg"),
                 """
                 global
                     hard-stop-after 12h
@@ -37,40 +37,40 @@ final class ControllerFilesTest extends ControllerFixture {
                                     frontends:
                                       more: {bind: "127.0.0.1:%d"}
                                     """
-                                            .formatted(entrance))
+                                            .formatted(sharedFrontend))
                             .replace(
                                     "  entrance:\n",
                                     "  entrance:\n    frontend: use_backend acme if { path_beg /.well-known/ }\n");
-            start(ConfigReader.parse(folder.resolve("in.yaml"), text));
+            start(ConfigReader.parse(directory.resolve("in.yaml"), text));
             awaitServing(one.port());
-            await().atMost(10, SECONDS).until(() -> answer(frontend, "a", "/x").endsWith("one"));
-            assertThat(answer(entrance, "b", "/")).endsWith("one");
-            assertThat(answer(frontend, "a", "/.well-known/1")).endsWith("challenge");
-            assertThat(answer(frontend, "a", "/")).startsWith("HTTP/1.1 404").endsWith("no route");
+            await().atMost(10, SECONDS).until(() -> httpGet(frontend, "a", "/x").endsWith("one"));
+            assertThat(httpGet(sharedFrontend, "b", "/")).endsWith("one");
+            assertThat(httpGet(frontend, "a", "/.well-known/1")).endsWith("challenge");
+            assertThat(httpGet(frontend, "a", "/")).startsWith("HTTP/1.1 404").endsWith("no route");
             assertThat(file()).doesNotContain("hard-stop-after", "    maxconn");
         }
     }
 
     @Test
-    void aChangedCertificateIsLoaded() throws Exception {
-        Path certificate = folder.resolve("own.pem");
-        TestCertificate.write(certificate, folder.resolve("ca.pem"));
+    void reloadsWhenCertificateChanges() throws Exception {
+        Path certificate = directory.resolve("own.pem");
+        TestCertificate.write(certificate, directory.resolve("ca.pem"));
         registry.put("web", "w1", "127.0.0.1", 20001);
         String service = web("tls: {certificate: own.pem}");
         start(service);
         awaitServing(20001);
         String before = serial(certificate);
-        Path renewed = Files.createDirectory(folder.resolve("renewed")).resolve("own.pem");
-        TestCertificate.write(renewed, folder.resolve("ca.pem"));
+        Path renewed = Files.createDirectory(directory.resolve("renewed")).resolve("own.pem");
+        TestCertificate.write(renewed, directory.resolve("ca.pem"));
         Files.move(renewed, certificate, StandardCopyOption.REPLACE_EXISTING);
         // Certificates are checked once a minute and whenever the configuration is reloaded.
-        renderer.replace(config(service));
+        controller.updateConfig(config(service));
         await().atMost(15, SECONDS)
                 .until(() -> !serial(certificate).isEmpty() && !serial(certificate).equals(before));
     }
 
     private String serial(Path certificate) throws IOException {
-        return RealHaproxy.ask(folder.resolve("ha.sock"), "show ssl cert " + certificate)
+        return RealHaproxy.send(directory.resolve("ha.sock"), "show ssl cert " + certificate)
                 .orElse("")
                 .lines()
                 .filter(line -> line.startsWith("Serial: "))

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
-import registry.haproxy.reconcile.Engine;
+import registry.haproxy.reconcile.Reconciler;
 import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.Slot;
@@ -37,22 +37,22 @@ import registry.haproxy.runtime.UnixRuntimeApi;
 /** A base class for tests that run the controller with a real HAProxy and a stub registry. */
 @Execution(ExecutionMode.CONCURRENT)
 abstract class ControllerFixture {
-    @TempDir Path folder;
+    @TempDir Path directory;
     final int frontend = RealHaproxy.freePort();
-    final int entrance = RealHaproxy.freePort();
-    final int status = RealHaproxy.freePort();
+    final int sharedFrontend = RealHaproxy.freePort();
+    final int metricsPort = RealHaproxy.freePort();
     StubRegistry registry;
-    HaproxyController renderer;
+    HaproxyController controller;
 
     @BeforeEach
-    void begin() throws IOException {
+    void setUp() throws IOException {
         registry = new StubRegistry();
     }
 
     @AfterEach
-    void end() throws IOException {
-        if (renderer != null) {
-            renderer.close();
+    void tearDown() throws IOException {
+        if (controller != null) {
+            controller.close();
         }
         // Kill any HAProxy that a failed test has left running.
         if (masterPid() > 0) {
@@ -66,20 +66,20 @@ abstract class ControllerFixture {
     }
 
     void start(ControllerConfig config) throws IOException {
-        renderer =
+        controller =
                 new HaproxyController(
-                        config, true, Redirect.appendTo(folder.resolve("haproxy.log").toFile()));
-        renderer.start();
+                        config, true, Redirect.appendTo(directory.resolve("haproxy.log").toFile()));
+        controller.start();
     }
 
     ControllerConfig config(String services) {
-        return ConfigReader.parse(folder.resolve("input.yaml"), text(services));
+        return ConfigReader.parse(directory.resolve("input.yaml"), text(services));
     }
 
     /** Returns the configuration with one more line in its {@code haproxy} section. */
     ControllerConfig configWith(String haproxyKey, String services) {
         String text = text(services).replace("  config:", "  " + haproxyKey + "\n  config:");
-        return ConfigReader.parse(folder.resolve("input.yaml"), text);
+        return ConfigReader.parse(directory.resolve("input.yaml"), text);
     }
 
     String text(String services) {
@@ -101,20 +101,20 @@ abstract class ControllerFixture {
         """
                 .formatted(
                         registry.uri(),
-                        status,
+                        metricsPort,
                         RealHaproxy.binary(),
-                        services.contains("route:") ? frontend : entrance,
+                        services.contains("route:") ? frontend : sharedFrontend,
                         services.indent(2));
     }
 
-    String web(String more) {
+    String web(String extraSettings) {
         return """
         web:
           bind: 127.0.0.1:%d
           check: {path: /health}
         %s
         """
-                .formatted(frontend, more.indent(2));
+                .formatted(frontend, extraSettings.indent(2));
     }
 
     /**
@@ -124,7 +124,7 @@ abstract class ControllerFixture {
     Set<Integer> serving(String backend) {
         Set<Integer> ports = new TreeSet<>();
         try (RuntimeApi.Session session =
-                new UnixRuntimeApi(folder.resolve("ha.sock"), Duration.ofSeconds(2)).connect()) {
+                new UnixRuntimeApi(directory.resolve("ha.sock"), Duration.ofSeconds(2)).connect()) {
             for (Slot slot :
                     Slot.parse(session.send("show servers state"))
                             .getOrDefault(backend, List.of())) {
@@ -147,7 +147,8 @@ abstract class ControllerFixture {
     /** Returns the server of the backend {@code web} that has the port. */
     Slot server(int port) throws IOException {
         return find(
-                RealHaproxy.ask(folder.resolve("ha.sock"), "show servers state").orElse(""), port);
+                RealHaproxy.send(directory.resolve("ha.sock"), "show servers state").orElse(""),
+                port);
     }
 
     private static Slot find(String serverStates, int port) throws IOException {
@@ -180,7 +181,8 @@ abstract class ControllerFixture {
         master().reload();
         await().atMost(15, SECONDS)
                 .until(() ->
-                        processes().workers().stream().noneMatch(before::contains) && loaded() > 0);
+                        processes().workers().stream().noneMatch(before::contains)
+                                && loadedVersion() > 0);
     }
 
     Socket connect() throws IOException {
@@ -193,32 +195,33 @@ abstract class ControllerFixture {
     static String request(Socket client, String path, String headers) throws IOException {
         String request = "GET " + path + " HTTP/1.1\r\nHost: x\r\n" + headers + "\r\n";
         client.getOutputStream().write(request.getBytes(US_ASCII));
-        var head = new StringBuilder();
-        while (head.indexOf("\r\n\r\n") < 0) {
+        var responseHeaders = new StringBuilder();
+        while (responseHeaders.indexOf("\r\n\r\n") < 0) {
             int next = client.getInputStream().read();
             if (next < 0) {
-                return head + " (connection closed)";
+                return responseHeaders + " (connection closed)";
             }
-            head.append((char) next);
+            responseHeaders.append((char) next);
         }
-        String length = head.toString().replaceFirst("(?is).*content-length: (\\d+).*", "$1");
+        String length =
+                responseHeaders.toString().replaceFirst("(?is).*content-length: (\\d+).*", "$1");
         byte[] body = client.getInputStream().readNBytes(Integer.parseInt(length));
-        return head + new String(body, US_ASCII);
+        return responseHeaders + new String(body, US_ASCII);
     }
 
     String status() throws IOException {
-        Path file = folder.resolve("data/status.json");
+        Path file = directory.resolve("data/status.json");
         return Files.exists(file) ? Files.readString(file) : "";
     }
 
     String file() throws IOException {
-        return Files.readString(folder.resolve("haproxy.cfg"));
+        return Files.readString(directory.resolve("haproxy.cfg"));
     }
 
-    long loaded() {
+    long loadedVersion() {
         try (RuntimeApi.Session session =
-                new UnixRuntimeApi(folder.resolve("ha.sock"), Duration.ofSeconds(2)).connect()) {
-            return Engine.version(session);
+                new UnixRuntimeApi(directory.resolve("ha.sock"), Duration.ofSeconds(2)).connect()) {
+            return Reconciler.readLoadedVersion(session);
         } catch (IOException e) {
             return -1;
         }
@@ -226,24 +229,25 @@ abstract class ControllerFixture {
 
     MasterCli master() {
         return new MasterCli(
-                new UnixRuntimeApi(folder.resolve("master.sock"), Duration.ofSeconds(2))::ask);
+                new UnixRuntimeApi(directory.resolve("master.sock"), Duration.ofSeconds(2))
+                        ::sendOnce);
     }
 
     /** Waits for the master to respond, and returns its process list. */
     MasterCli.Processes processes() {
         return await().ignoreExceptions()
-                .until(() -> master().look(), processes -> processes.pid() > 0);
+                .until(() -> master().processes(), processes -> processes.pid() > 0);
     }
 
     long masterPid() {
         try {
-            return master().look().pid();
+            return master().processes().pid();
         } catch (IOException e) {
             return 0;
         }
     }
 
-    CompletableFuture<String> askSlow() {
+    CompletableFuture<String> sendSlowRequest() {
         return CompletableFuture.supplyAsync(
                 () -> {
                     try (var socket = new Socket(InetAddress.getLoopbackAddress(), frontend)) {
@@ -259,7 +263,7 @@ abstract class ControllerFixture {
                 task -> Thread.ofVirtual().start(task));
     }
 
-    static String answer(int port, String host, String path) throws IOException {
+    static String httpGet(int port, String host, String path) throws IOException {
         try (var socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
             socket.getOutputStream()
                     .write(
@@ -272,14 +276,14 @@ abstract class ControllerFixture {
         }
     }
 
-    String page(String path) throws Exception {
+    String getFromMetricsServer(String path) throws Exception {
         try (HttpClient client = HttpClient.newHttpClient()) {
-            URI uri = URI.create("http://127.0.0.1:" + status + path);
-            HttpResponse<String> answer =
+            URI uri = URI.create("http://127.0.0.1:" + metricsPort + path);
+            HttpResponse<String> response =
                     client.send(
                             HttpRequest.newBuilder(uri).build(),
                             HttpResponse.BodyHandlers.ofString());
-            return answer.statusCode() + " " + answer.body();
+            return response.statusCode() + " " + response.body();
         }
     }
 }

@@ -22,7 +22,7 @@ import registry.haproxy.runtime.Slot;
  */
 final class ControllerReloadTest extends ControllerFixture {
     @Test
-    void idleClientsFindInstancesThatCameLater() throws Exception {
+    void idleClientsReachInstancesAddedAfterReload() throws Exception {
         try (var one = new BackendServer("one");
                 var two = new BackendServer("two")) {
             registry.put("web", "w1", "127.0.0.1", one.port());
@@ -46,9 +46,9 @@ final class ControllerReloadTest extends ControllerFixture {
 
     /** Each client stays with its server, and the section's rules are applied once. */
     @Test
-    void aSectionWithACookieKeepsItsClients() throws Exception {
+    void keepsCookiePersistenceAcrossReload() throws Exception {
         Files.writeString(
-                folder.resolve("t"),
+                directory.resolve("t"),
                 """
                 defaults
                     mode http
@@ -72,7 +72,7 @@ final class ControllerReloadTest extends ControllerFixture {
             registry.put("web", "w2", "127.0.0.1", two.port());
             start(
                     ConfigReader.parse(
-                            folder.resolve("input.yaml"),
+                            directory.resolve("input.yaml"),
                             text("web: {}").replace("config:", "template: t\n  config:")));
             awaitServing(one.port(), two.port());
             List<Socket> clients = new ArrayList<>();
@@ -80,9 +80,9 @@ final class ControllerReloadTest extends ControllerFixture {
             List<String> names = new ArrayList<>();
             for (int number = 0; number < 6; number++) {
                 clients.add(new Socket(InetAddress.getLoopbackAddress(), frontend));
-                String answer = request(clients.getLast(), "/", "");
-                cookies.add(answer.replaceFirst("(?is).*set-cookie: (SRV=\\w+).*", "$1"));
-                names.add(answer.substring(answer.length() - 3));
+                String response = request(clients.getLast(), "/", "");
+                cookies.add(response.replaceFirst("(?is).*set-cookie: (SRV=\\w+).*", "$1"));
+                names.add(response.substring(response.length() - 3));
             }
             reload();
             awaitServing(one.port(), two.port());
@@ -100,14 +100,14 @@ final class ControllerReloadTest extends ControllerFixture {
     }
 
     @Test
-    void whatAFrozenServerHadIsServedByAnother() throws Exception {
+    void abortsRequestToFrozenServerInOldWorker() throws Exception {
         try (var frozen = new ServerSocket(0, 100, InetAddress.getLoopbackAddress());
                 var one = new BackendServer("one")) {
             registry.put("web", "w1", "127.0.0.1", frozen.getLocalPort());
             start(web("").replace("/health", "/health, timeout: 1s, fall: 2"));
             awaitServing(frozen.getLocalPort());
-            var answer = new FutureTask<>(() -> answer(frontend, "x", "/"));
-            Thread.startVirtualThread(answer);
+            var response = new FutureTask<>(() -> httpGet(frontend, "x", "/"));
+            Thread.startVirtualThread(response);
             frozen.accept();
             registry.put("web", "w2", "127.0.0.1", one.port());
             awaitSavedState(one.port(), Slot::isUp);
@@ -116,11 +116,11 @@ final class ControllerReloadTest extends ControllerFixture {
             registry.putWithCheck("web", "w1", frozen.getLocalPort(), "c", "critical");
             // HAProxy 3 does not retry an aborted request.
             boolean retries =
-                    HaproxyVersion.ofProgram(RealHaproxy.binary())
+                    HaproxyVersion.ofBinary(RealHaproxy.binary())
                             .orElseThrow()
                             .toString()
                             .startsWith("2.");
-            assertThat(answer.get(15, SECONDS)).endsWith(retries ? "one" : "");
+            assertThat(response.get(15, SECONDS)).endsWith(retries ? "one" : "");
         }
     }
 
@@ -129,7 +129,7 @@ final class ControllerReloadTest extends ControllerFixture {
      * passed.
      */
     @Test
-    void connectionsToAnInstanceThatHasLeftEndAsWithoutAReload() throws Exception {
+    void closesOldWorkerConnectionsToRemovedInstance() throws Exception {
         int draining = RealHaproxy.freePort();
         try (var one = new BackendServer("one");
                 var two = new BackendServer("two")) {
@@ -178,7 +178,7 @@ final class ControllerReloadTest extends ControllerFixture {
                 await().atMost(15, SECONDS).until(() -> !file().contains(":" + one.port() + " "));
                 // After this reload, only the first worker knows the instance.
                 reload();
-                renderer.abandon();
+                controller.detach();
                 start(service);
                 assertThat(left.getInputStream().read()).isNegative();
                 assertThat(request(stays, "/", "")).endsWith("two");
@@ -192,13 +192,14 @@ final class ControllerReloadTest extends ControllerFixture {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(
                 configWith(
-                        "global: [stats socket %s]".formatted(folder.resolve("ha.sock")), web("")));
+                        "global: [stats socket %s]".formatted(directory.resolve("ha.sock")),
+                        web("")));
         awaitServing(20001);
         reload();
         registry.put("web", "w2", "127.0.0.1", 20002);
         awaitServing(20001, 20002);
         assertThat(status()).doesNotContain("Permission denied");
-        assertThat(RealHaproxy.ask(folder.resolve("ha.sock"), "show cli level"))
+        assertThat(RealHaproxy.send(directory.resolve("ha.sock"), "show cli level"))
                 .hasValue("operator");
     }
 

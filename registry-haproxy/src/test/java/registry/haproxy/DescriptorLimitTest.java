@@ -18,7 +18,7 @@ import registry.haproxy.config.ConfigReader;
 final class DescriptorLimitTest extends ControllerFixture {
     @Test
     void haproxyStartsWhenUnusedSlotsExceedItsDescriptorLimit() throws IOException {
-        Path limited = folder.resolve("limited-haproxy");
+        Path limited = directory.resolve("limited-haproxy");
         Files.writeString(
                 limited, "#!/bin/sh\nulimit -n 250\nexec " + RealHaproxy.binary() + " \"$@\"\n");
         Files.setPosixFilePermissions(limited, PosixFilePermissions.fromString("rwx------"));
@@ -29,9 +29,9 @@ final class DescriptorLimitTest extends ControllerFixture {
                 text("web: {bind: '127.0.0.1:%d', check: {interval: 1m}}".formatted(frontend))
                         .replace(RealHaproxy.binary(), limited + "\n  max_connections: 30");
 
-        start(ConfigReader.parse(folder.resolve("input.yaml"), text));
+        start(ConfigReader.parse(directory.resolve("input.yaml"), text));
 
-        await().atMost(60, SECONDS).until(() -> loaded() > 0);
+        await().atMost(60, SECONDS).until(() -> loadedVersion() > 0);
         assertThat(file()).contains("server srv200 ").doesNotContain("server srv201 ");
     }
 }

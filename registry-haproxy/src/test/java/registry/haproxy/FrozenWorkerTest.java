@@ -36,7 +36,7 @@ final class FrozenWorkerTest extends ControllerFixture {
                         .until(() ->
                                 processes().old().contains(worker)
                                         && !processes().workers().isEmpty()
-                                        && loaded() > 0);
+                                        && loadedVersion() > 0);
             }
 
             // This is the first worker that registry-haproxy queries.
@@ -51,7 +51,7 @@ final class FrozenWorkerTest extends ControllerFixture {
                                 .endsWith("one");
                     }
                 }
-                await().atMost(60, SECONDS).until(() -> renderer.report().hasNonNull("problem"));
+                await().atMost(60, SECONDS).until(() -> controller.report().hasNonNull("problem"));
                 assertThat(serving("web")).isEmpty();
             } finally {
                 signal("-CONT", frozen);

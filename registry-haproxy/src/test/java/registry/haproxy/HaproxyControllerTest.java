@@ -20,7 +20,7 @@ import registry.haproxy.config.ControllerConfig;
 /** Tests for service updates, routing, publishing, metrics and TLS. */
 final class HaproxyControllerTest extends ControllerFixture {
     @Test
-    void followsWhatTheRegistrySays() throws IOException {
+    void appliesRegistrationsAndDeregistrations() throws IOException {
         registry.put("web", "w1", "127.0.0.1", 20001);
         registry.put("web", "w2", "", 20002);
         start(web(""));
@@ -37,27 +37,27 @@ final class HaproxyControllerTest extends ControllerFixture {
     }
 
     @Test
-    void onlyOneCompanionPerFolder() throws Exception {
+    void rejectsSecondControllerWithSameDataDir() throws Exception {
         start(web(""));
         assertThatThrownBy(() -> new HaproxyController(config(web("")), true, Redirect.DISCARD))
                 .hasMessageContaining("another registry-haproxy");
     }
 
     @Test
-    void routesChangeWithoutAReloadAndStandInTheFile() throws Exception {
+    void updatesRoutesAndMapFileWithoutReload() throws Exception {
         try (var shop = new BackendServer("shop");
                 var blog = new BackendServer("blog")) {
             registry.put("shop", "s", "127.0.0.1", shop.port());
             registry.put("blog", "b", "127.0.0.1", blog.port());
             start(routed("[shop.example.org]", "[/]", "[\"*.blog.example.org\"]", "[/]"));
             await().atMost(15, SECONDS)
-                    .until(() -> answer("shop.example.org:80", "/x").endsWith("shop"));
+                    .until(() -> httpGet("shop.example.org:80", "/x").endsWith("shop"));
             await().atMost(5, SECONDS)
-                    .until(() -> answer("A.Blog.example.org", "/").endsWith("blog"));
-            assertThat(answer("other.example.org", "/")).startsWith("HTTP/1.1 404");
+                    .until(() -> httpGet("A.Blog.example.org", "/").endsWith("blog"));
+            assertThat(httpGet("other.example.org", "/")).startsWith("HTTP/1.1 404");
             await().atMost(5, SECONDS).until(() -> masterPid() > 0);
-            long before = loaded();
-            renderer.replace(
+            long before = loadedVersion();
+            controller.updateConfig(
                     config(
                             routed(
                                     "[shop.example.org]",
@@ -65,22 +65,23 @@ final class HaproxyControllerTest extends ControllerFixture {
                                     "[shop.example.org, \"*\"]",
                                     "[/blog]")));
             await().atMost(5, SECONDS)
-                    .until(() -> answer("shop.example.org", "/blog").endsWith("blog"));
-            assertThat(answer("shop.example.org", "/blog/x?y=1")).endsWith("blog");
-            assertThat(answer("shop.example.org", "/blogs")).endsWith("shop");
-            assertThat(answer("a.blog.example.org", "/")).startsWith("HTTP/1.1 404");
-            assertThat(answer("a.blog.example.org", "/blog")).endsWith("blog");
-            renderer.replace(config(routed("[\"*\"]", "[/blog]", "[never.example.org]", "[/]")));
-            await().atMost(5, SECONDS).until(() -> answer("x", "/blog").endsWith("shop"));
-            assertThat(loaded()).isEqualTo(before);
-            Path routes = folder.resolve("data/routes-entrance.map");
+                    .until(() -> httpGet("shop.example.org", "/blog").endsWith("blog"));
+            assertThat(httpGet("shop.example.org", "/blog/x?y=1")).endsWith("blog");
+            assertThat(httpGet("shop.example.org", "/blogs")).endsWith("shop");
+            assertThat(httpGet("a.blog.example.org", "/")).startsWith("HTTP/1.1 404");
+            assertThat(httpGet("a.blog.example.org", "/blog")).endsWith("blog");
+            controller.updateConfig(
+                    config(routed("[\"*\"]", "[/blog]", "[never.example.org]", "[/]")));
+            await().atMost(5, SECONDS).until(() -> httpGet("x", "/blog").endsWith("shop"));
+            assertThat(loadedVersion()).isEqualTo(before);
+            Path routes = directory.resolve("data/routes-entrance.map");
             await().atMost(5, SECONDS)
                     .until(() ->
                             Files.readString(routes)
                                     .equals("*/blog/ shop\nnever.example.org/ blog\n"));
             // A manually added entry is removed, so that the running map always matches the file.
-            RealHaproxy.ask(folder.resolve("ha.sock"), "add map " + routes + " evil/ blog");
-            await().atMost(5, SECONDS).until(() -> answer("evil", "/").startsWith("HTTP/1.1 404"));
+            RealHaproxy.send(directory.resolve("ha.sock"), "add map " + routes + " evil/ blog");
+            await().atMost(5, SECONDS).until(() -> httpGet("evil", "/").startsWith("HTTP/1.1 404"));
             assertThat(status()).contains("\"reloads\": 0");
         }
     }
@@ -95,36 +96,41 @@ final class HaproxyControllerTest extends ControllerFixture {
                 .formatted(shopHosts, shopPaths, blogHosts, blogPaths);
     }
 
-    private String answer(String host, String path) throws IOException {
-        return answer(frontend, host, path);
+    private String httpGet(String host, String path) throws IOException {
+        return httpGet(frontend, host, path);
     }
 
     @Test
-    void metricsTellHowItIs() throws Exception {
+    void exposesStatusAsMetrics() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
         registry.put("web", "bad", "nowhere", 20001);
         start(web(""));
         awaitServing(20001);
         await().atMost(10, SECONDS)
-                .until(() -> page("/metrics").contains("\nregistry_haproxy_in_sync 1\n"));
-        assertThat(page("/metrics"))
+                .until(() ->
+                        getFromMetricsServer("/metrics")
+                                .contains("\nregistry_haproxy_in_sync 1\n"));
+        assertThat(getFromMetricsServer("/metrics"))
                 .startsWith("200 # HELP registry_haproxy_in_sync ")
                 .contains(
                         "# TYPE registry_haproxy_reloads_total counter\n",
                         "\nregistry_haproxy_service_instances{service=\"web\"} 1\n",
                         "\nregistry_haproxy_service_skipped{service=\"web\"} 1\n",
                         "\nregistry_haproxy_service_query_failed{service=\"web\"} 0\n");
-        assertThat(page("/health")).startsWith("404");
+        assertThat(getFromMetricsServer("/health")).startsWith("404");
         registry.stop();
         await().atMost(10, SECONDS)
-                .until(() -> page("/metrics").contains("service_query_failed{service=\"web\"} 1"));
-        renderer.replace(config(web("backend: [\"unheard-of keyword\"]")));
+                .until(() ->
+                        getFromMetricsServer("/metrics")
+                                .contains("service_query_failed{service=\"web\"} 1"));
+        controller.updateConfig(config(web("backend: [\"unheard-of keyword\"]")));
         await().atMost(10, SECONDS).until(() -> status().contains("unknown keyword"));
         // Simulate a DNS rebinding attack from a web page.
-        try (var page = new Socket(InetAddress.getLoopbackAddress(), status)) {
-            String head = "GET /metrics HTTP/1.0\r\nHost: a.example\r\nAccept-Language: en\r\n\r\n";
-            page.getOutputStream().write(head.getBytes(US_ASCII));
-            assertThat(new String(page.getInputStream().readAllBytes(), US_ASCII))
+        try (var socket = new Socket(InetAddress.getLoopbackAddress(), metricsPort)) {
+            String request =
+                    "GET /metrics HTTP/1.0\r\nHost: a.example\r\nAccept-Language: en\r\n\r\n";
+            socket.getOutputStream().write(request.getBytes(US_ASCII));
+            assertThat(new String(socket.getInputStream().readAllBytes(), US_ASCII))
                     .startsWith("HTTP/1.1 403");
         }
     }
@@ -134,7 +140,7 @@ final class HaproxyControllerTest extends ControllerFixture {
      * malicious names are registered too.
      */
     @Test
-    void servicesWithATagPublishThemselves() throws Exception {
+    void publishesTaggedServices() throws Exception {
         String rule =
                 """
                 publish:
@@ -147,7 +153,7 @@ final class HaproxyControllerTest extends ControllerFixture {
                                         "  socket:",
                                         "  defaults: ['backend entrance:taken']\n  socket:")
                         + rule;
-        ControllerConfig config = ConfigReader.parse(folder.resolve("input.yaml"), text);
+        ControllerConfig config = ConfigReader.parse(directory.resolve("input.yaml"), text);
         try (var web = new BackendServer("web");
                 var shop = new BackendServer("shop")) {
             registry.put("web", "w", "127.0.0.1", web.port());
@@ -160,7 +166,8 @@ final class HaproxyControllerTest extends ControllerFixture {
                 }
                 registry.tag("hidden", "private");
                 await().atMost(15, SECONDS)
-                        .until(() -> answer(entrance, "shop.example.org", "/").endsWith("shop"));
+                        .until(() ->
+                                httpGet(sharedFrontend, "shop.example.org", "/").endsWith("shop"));
                 await().atMost(10, SECONDS)
                         .untilAsserted(() ->
                                 assertThat(status())
@@ -173,14 +180,17 @@ final class HaproxyControllerTest extends ControllerFixture {
                 // The stopped frontends of the old worker must not be reported.
                 assertThat(status()).doesNotContain(" is not accepting connections: ");
             }
-            assertThat(answer(entrance, "hidden.example.org", "/")).startsWith("HTTP/1.1 404");
-            assertThat(renderer.report().hasNonNull("problem")).isFalse();
+            assertThat(httpGet(sharedFrontend, "hidden.example.org", "/"))
+                    .startsWith("HTTP/1.1 404");
+            assertThat(controller.report().hasNonNull("problem")).isFalse();
             // A restarted controller publishes the same services even if the registry is down.
             registry.stop();
-            renderer.close();
-            start(ConfigReader.parse(folder.resolve("input.yaml"), text.replace("listen:", "#")));
+            controller.close();
+            start(
+                    ConfigReader.parse(
+                            directory.resolve("input.yaml"), text.replace("listen:", "#")));
             await().atMost(15, SECONDS)
-                    .until(() -> answer(entrance, "shop.example.org", "/").endsWith("shop"));
+                    .until(() -> httpGet(sharedFrontend, "shop.example.org", "/").endsWith("shop"));
         }
     }
 
@@ -189,8 +199,8 @@ final class HaproxyControllerTest extends ControllerFixture {
      * the instance.
      */
     @Test
-    void tlsOnBothSides() throws Exception {
-        TestCertificate.write(folder.resolve("both.pem"), folder.resolve("ca.pem"));
+    void terminatesAndVerifiesTls() throws Exception {
+        TestCertificate.write(directory.resolve("both.pem"), directory.resolve("ca.pem"));
         int inner = RealHaproxy.freePort();
         try (var one = new BackendServer("one")) {
             registry.put("inner", "i", "127.0.0.1", one.port());
@@ -206,9 +216,10 @@ final class HaproxyControllerTest extends ControllerFixture {
                       server_tls: {ca: ca.pem, name: %s}
                     """;
             start(services.formatted(inner, frontend, "localhost"));
-            await().atMost(15, SECONDS).until(() -> answer("x", "/").endsWith("one"));
-            renderer.replace(config(services.formatted(inner, frontend, "other.example.org")));
-            await().atMost(10, SECONDS).until(() -> answer("x", "/").startsWith("HTTP/1.1 503"));
+            await().atMost(15, SECONDS).until(() -> httpGet("x", "/").endsWith("one"));
+            controller.updateConfig(
+                    config(services.formatted(inner, frontend, "other.example.org")));
+            await().atMost(10, SECONDS).until(() -> httpGet("x", "/").startsWith("HTTP/1.1 503"));
         }
     }
 }

@@ -18,21 +18,21 @@ import registry.haproxy.reconcile.StatusBoard;
 import registry.haproxy.runtime.Slot;
 
 class HaproxyMainTest {
-    @TempDir private Path folder;
+    @TempDir private Path directory;
     private final int frontend = RealHaproxy.freePort();
     private final int other = RealHaproxy.freePort();
     @AutoClose private StubRegistry registry;
 
     @BeforeEach
-    void begin() throws IOException {
+    void setUp() throws IOException {
         registry = new StubRegistry();
         registry.put("web", "w1", "127.0.0.1", 20001);
-        write("");
+        writeConfig("");
     }
 
-    private void write(String more) throws IOException {
+    private void writeConfig(String extraServices) throws IOException {
         Files.writeString(
-                folder.resolve("in.yaml"),
+                directory.resolve("in.yaml"),
                 """
                 agents: %s
                 data_dir: data
@@ -41,15 +41,15 @@ class HaproxyMainTest {
                   web: {bind: "127.0.0.1:%d"}
                 %s
                 """
-                        .formatted(registry.uri(), RealHaproxy.binary(), frontend, more));
+                        .formatted(registry.uri(), RealHaproxy.binary(), frontend, extraServices));
     }
 
     private int execute(String command) {
-        return HaproxyMain.execute(command, "-config", folder.resolve("in.yaml").toString());
+        return HaproxyMain.execute(command, "-config", directory.resolve("in.yaml").toString());
     }
 
     @Test
-    void exitCodesTellWhatKindOfTroubleItIs() throws IOException {
+    void exitCodeDistinguishesFailureFromInvalidInput() throws IOException {
         assertThat(execute("check")).isZero();
         assertThat(HaproxyMain.execute("check", "-schema")).isZero();
         assertThat(execute("dry-run")).isZero();
@@ -58,14 +58,14 @@ class HaproxyMainTest {
         assertThat(HaproxyMain.execute()).isEqualTo(2);
         assertThat(HaproxyMain.execute("--help")).isZero();
         assertThat(HaproxyMain.execute("run", "-config", "/nowhere")).isEqualTo(2);
-        write("  bad: {}");
+        writeConfig("  bad: {}");
         assertThat(execute("run")).isEqualTo(2);
-        write("  bad: {bind: ':1', backend: [no such keyword]}");
+        writeConfig("  bad: {bind: ':1', backend: [no such keyword]}");
         assertThat(execute("check")).isEqualTo(2);
     }
 
     @Test
-    void aHaproxyThatIsNotOursYetIsBroughtInSync() throws Exception {
+    void takesOverHaproxyWithUserConfiguration() throws Exception {
         String before =
                 """
                 global
@@ -75,10 +75,10 @@ class HaproxyMainTest {
                     timeout client 1s
                     timeout server 1s
                 """
-                        .formatted(folder.resolve("ha.sock"));
-        Files.writeString(folder.resolve("haproxy.cfg"), before);
+                        .formatted(directory.resolve("ha.sock"));
+        Files.writeString(directory.resolve("haproxy.cfg"), before);
         // Validation must get this environment variable from the running HAProxy.
-        write(
+        writeConfig(
                 "  site: {bind: '127.0.0.1:%d', frontend: 'http-after-response set-header X-Site \"${SITE}\"'}"
                         .formatted(other));
         var command =
@@ -86,9 +86,9 @@ class HaproxyMainTest {
                                 RealHaproxy.binary(),
                                 "-W",
                                 "-S",
-                                folder.resolve("m.sock") + ",level,admin,mode,600",
+                                directory.resolve("m.sock") + ",level,admin,mode,600",
                                 "-f",
-                                folder.resolve("haproxy.cfg").toString())
+                                directory.resolve("haproxy.cfg").toString())
                         .redirectErrorStream(true)
                         .redirectOutput(Redirect.DISCARD);
         command.environment().put("SITE", "north");
@@ -96,21 +96,21 @@ class HaproxyMainTest {
         try {
             await().atMost(10, SECONDS)
                     .until(() ->
-                            RealHaproxy.ask(folder.resolve("m.sock"), "@1 show info")
+                            RealHaproxy.send(directory.resolve("m.sock"), "@1 show info")
                                     .orElse("")
                                     .contains("Pid: "));
-            try (var renderer =
+            try (var controller =
                     new HaproxyController(
-                            ConfigReader.read(folder.resolve("in.yaml")),
+                            ConfigReader.read(directory.resolve("in.yaml")),
                             false,
                             Redirect.DISCARD)) {
-                renderer.start();
+                controller.start();
                 await().atMost(15, SECONDS).until(() -> RealHaproxy.isListening(frontend));
                 await().atMost(15, SECONDS).until(() -> execute("status") == 0);
                 assertThat(execute("check")).isZero();
-                assertThat(ControllerFixture.answer(other, "x", "/")).contains("x-site: north");
+                assertThat(ControllerFixture.httpGet(other, "x", "/")).contains("x-site: north");
             }
-            assertThat(folder.resolve("haproxy.cfg.orig")).hasContent(before);
+            assertThat(directory.resolve("haproxy.cfg.orig")).hasContent(before);
         } finally {
             haproxy.destroy();
             haproxy.waitFor();
@@ -133,12 +133,12 @@ class HaproxyMainTest {
                                 "-Xms16m",
                                 "-XX:MaxNewSize=24m",
                                 "-Xmx64m",
-                                "-Djdk.net.hosts.file=" + folder.resolve("hosts"),
+                                "-Djdk.net.hosts.file=" + directory.resolve("hosts"),
                                 HaproxyMain.class.getName(),
                                 "run",
                                 "-exec",
                                 "-config",
-                                folder.resolve("in.yaml").toString()))
+                                directory.resolve("in.yaml").toString()))
                 .redirectErrorStream(true)
                 .redirectOutput(log.toFile())
                 .start();
@@ -146,8 +146,8 @@ class HaproxyMainTest {
 
     /** Each backend has spare slots, so HAProxy lists thousands of servers. */
     @Test
-    void threeHundredServicesOfTenInstancesFitIntoItsMemory() throws Exception {
-        Path log = folder.resolve("log");
+    void handlesThreeHundredServicesWithDefaultHeap() throws Exception {
+        Path log = directory.resolve("log");
         var services = new StringBuilder("  web-0: {bind: '127.0.0.1:" + other + "'}\n");
         for (int service = 0; service < 300; service++) {
             services.append(
@@ -161,8 +161,9 @@ class HaproxyMainTest {
                         1000 + instance);
             }
         }
-        write(services + "frontends: {all: {bind: '127.0.0.1:" + RealHaproxy.freePort() + "'}}");
-        Process companion = run(log);
+        writeConfig(
+                services + "frontends: {all: {bind: '127.0.0.1:" + RealHaproxy.freePort() + "'}}");
+        Process controller = run(log);
         try {
             await().atMost(60, SECONDS)
                     .untilAsserted(() ->
@@ -177,13 +178,13 @@ class HaproxyMainTest {
                                     .contains("10.9.9.9 "));
             assertThat(Files.readString(log)).doesNotContain("OutOfMemoryError");
         } finally {
-            companion.destroy();
+            controller.destroy();
         }
-        assertThat(companion.waitFor(20, SECONDS)).isTrue();
+        assertThat(controller.waitFor(20, SECONDS)).isTrue();
     }
 
     private String servers(String backend) {
-        return RealHaproxy.ask(folder.resolve("ha.sock"), "show servers state " + backend)
+        return RealHaproxy.send(directory.resolve("ha.sock"), "show servers state " + backend)
                 .orElse("");
     }
 
@@ -192,33 +193,33 @@ class HaproxyMainTest {
      * them.
      */
     @Test
-    void hangupReadsTheInputAgainAndTerminateEndsHaproxyToo() throws Exception {
-        Path log = folder.resolve("log");
-        Process companion = run(log);
+    void reloadsOnSighupAndStopsHaproxyOnSigterm() throws Exception {
+        Path log = directory.resolve("log");
+        Process controller = run(log);
         try {
             await().atMost(20, SECONDS).until(() -> RealHaproxy.isListening(frontend));
-            signal(companion, "USR1");
+            signal(controller, "USR1");
             await().atMost(10, SECONDS).until(() -> Files.readString(log).contains("report: {"));
-            write("  bad: {}");
-            signal(companion, "HUP");
+            writeConfig("  bad: {}");
+            signal(controller, "HUP");
             await().atMost(10, SECONDS)
                     .until(() -> Files.readString(log).contains("services.bad.bind: missing"));
-            write("  other: {bind: '127.0.0.1:" + other + "'}");
-            signal(companion, "HUP");
+            writeConfig("  other: {bind: '127.0.0.1:" + other + "'}");
+            signal(controller, "HUP");
             await().atMost(20, SECONDS).until(() -> RealHaproxy.isListening(other));
             assertThat(RealHaproxy.isListening(frontend)).isTrue();
         } finally {
-            companion.destroy();
+            controller.destroy();
         }
-        assertThat(companion.waitFor(20, SECONDS)).isTrue();
-        assertThat(companion.exitValue()).isZero();
+        assertThat(controller.waitFor(20, SECONDS)).isTrue();
+        assertThat(controller.exitValue()).isZero();
         assertThat(RealHaproxy.isListening(frontend)).isFalse();
     }
 
-    private static void signal(Process companion, String name)
+    private static void signal(Process controller, String name)
             throws IOException, InterruptedException {
         assertThat(
-                        new ProcessBuilder("kill", "-" + name, Long.toString(companion.pid()))
+                        new ProcessBuilder("kill", "-" + name, Long.toString(controller.pid()))
                                 .start()
                                 .waitFor())
                 .isZero();
@@ -226,10 +227,10 @@ class HaproxyMainTest {
 
     @Test
     void followsDnsRecordAndKeepsLastAddressWhenLookupFails() throws Exception {
-        Path log = folder.resolve("log");
-        Path hosts = Files.writeString(folder.resolve("hosts"), "127.0.0.5 db.example\n");
+        Path log = directory.resolve("log");
+        Path hosts = Files.writeString(directory.resolve("hosts"), "127.0.0.5 db.example\n");
         registry.putWith("db", "d1", 1, "\"Address\":\"db.example\",\"Meta\":{\"sql\":\"20005\"}");
-        write(
+        writeConfig(
                 "  db: {bind: '127.0.0.1:%d', hostnames: true, resolve_interval: 100ms, port_from_meta: sql}"
                         .formatted(other));
         Process process = run(log);
@@ -269,21 +270,21 @@ class HaproxyMainTest {
     @Test
     void statusFailsWhenAllInstancesOfServiceAreSkipped() throws Exception {
         registry.put("web", "w2", "web2.example", 20002);
-        try (var renderer =
+        try (var controller =
                 new HaproxyController(
-                        ConfigReader.read(folder.resolve("in.yaml")), true, Redirect.DISCARD)) {
-            renderer.start();
+                        ConfigReader.read(directory.resolve("in.yaml")), true, Redirect.DISCARD)) {
+            controller.start();
             await().atMost(30, SECONDS).until(() -> execute("status") == 0);
 
             registry.remove("web", "w1");
 
             await().atMost(30, SECONDS)
                     .until(() ->
-                            StatusBoard.read(folder.resolve("data"))
+                            StatusBoard.read(directory.resolve("data"))
                                                     .at("/services/0/differences")
                                                     .size()
                                             == 1
-                                    && StatusBoard.read(folder.resolve("data"))
+                                    && StatusBoard.read(directory.resolve("data"))
                                                     .at("/services/0/instances")
                                                     .asInt()
                                             == 0);

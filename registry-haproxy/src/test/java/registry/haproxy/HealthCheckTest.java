@@ -17,14 +17,14 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 final class HealthCheckTest extends ControllerFixture {
     /** Returns a service whose check timeout is so long that a stalled check never completes. */
-    private String service(String more) {
+    private String service(String extraSettings) {
         return "web: {bind: '127.0.0.1:%d', check: {path: /health, timeout: 1h}, %s}"
-                .formatted(frontend, more);
+                .formatted(frontend, extraSettings);
     }
 
     private void assertOnlyServedBy(String name) throws IOException {
         for (int request = 0; request < 8; request++) {
-            assertThat(answer(frontend, "x", "/")).endsWith(name);
+            assertThat(httpGet(frontend, "x", "/")).endsWith(name);
         }
     }
 
@@ -49,7 +49,7 @@ final class HealthCheckTest extends ControllerFixture {
                             web("drain: 10m")
                                     .replace("/health", "/health, timeout: 300ms, fall: 2")));
             awaitServer(busy.port(), slot -> slot.isUp());
-            CompletableFuture<String> response = askSlow();
+            CompletableFuture<String> response = sendSlowRequest();
             await().atMost(15, SECONDS).until(() -> busy.requests() == 1);
             busy.stallChecks();
             awaitServer(busy.port(), slot -> slot.hasTimedOut() && slot.sinceChange() >= 2);
@@ -75,7 +75,8 @@ final class HealthCheckTest extends ControllerFixture {
             await().atMost(15, SECONDS).until(() -> replica.checks() > 0);
             assertOnlyServedBy("primary");
             replica.release();
-            await().atMost(15, SECONDS).until(() -> answer(frontend, "x", "/").endsWith("replica"));
+            await().atMost(15, SECONDS)
+                    .until(() -> httpGet(frontend, "x", "/").endsWith("replica"));
         }
     }
 
@@ -103,7 +104,7 @@ final class HealthCheckTest extends ControllerFixture {
             one.stallChecks();
             two.stallChecks();
             start(service("mode: http"));
-            await().atMost(15, SECONDS).until(() -> loaded() > 0);
+            await().atMost(15, SECONDS).until(() -> loadedVersion() > 0);
             registry.put("web", "w1", "127.0.0.1", one.port());
             awaitServer(one.port(), slot -> slot.isUp());
             registry.put("web", "w2", "127.0.0.1", two.port());
@@ -131,9 +132,9 @@ final class HealthCheckTest extends ControllerFixture {
             reload();
             assertOnlyServedBy("primary");
 
-            renderer.close();
+            controller.close();
             start(service("mode: tcp"));
-            await().atMost(15, SECONDS).until(() -> loaded() > 0);
+            await().atMost(15, SECONDS).until(() -> loadedVersion() > 0);
             assertOnlyServedBy("primary");
         }
     }
@@ -181,10 +182,10 @@ final class HealthCheckTest extends ControllerFixture {
         String earlier = file();
         registry.put("web", "w1", "127.0.0.1", 20002);
         awaitSavedState(20002, _ -> true);
-        renderer.abandon();
+        controller.detach();
         reload();
         assertThat(serving("web")).containsExactly(20002);
-        Files.writeString(folder.resolve("haproxy.cfg"), earlier);
+        Files.writeString(directory.resolve("haproxy.cfg"), earlier);
         reload();
         assertThat(serving("web")).containsExactly(20001);
     }
@@ -194,7 +195,7 @@ final class HealthCheckTest extends ControllerFixture {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(web(""));
         await().atMost(15, SECONDS).until(() -> status().contains("\"inSync\": true"));
-        renderer.replace(config(web("backend: [unknown-keyword]")));
+        controller.updateConfig(config(web("backend: [unknown-keyword]")));
         await().atMost(15, SECONDS).until(() -> status().contains("unknown keyword"));
         registry.put("web", "w1", "127.0.0.1", 20002);
         awaitSavedState(20002, _ -> true);

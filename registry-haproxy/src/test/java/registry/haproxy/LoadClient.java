@@ -26,7 +26,7 @@ final class LoadClient implements AutoCloseable {
     private final AtomicInteger sent = new AtomicInteger();
     private final Queue<Socket> idle = new ConcurrentLinkedQueue<>();
     private final Queue<String> failures = new ConcurrentLinkedQueue<>();
-    private final ConcurrentMap<String, AtomicInteger> answers = new ConcurrentHashMap<>();
+    private final ConcurrentMap<String, AtomicInteger> responses = new ConcurrentHashMap<>();
     private volatile boolean stopped;
 
     LoadClient(int port, int perSecond) {
@@ -35,19 +35,19 @@ final class LoadClient implements AutoCloseable {
     }
 
     private void pace(int perSecond) {
-        long begun = System.nanoTime();
+        long startNanos = System.nanoTime();
         for (long count = 0; !stopped; count++) {
-            long due = begun + count * 1_000_000_000L / perSecond;
+            long due = startNanos + count * 1_000_000_000L / perSecond;
             LockSupport.parkNanos(due - System.nanoTime());
             running.register();
             sent.incrementAndGet();
-            boolean kept = count % 2 == 0;
-            Thread.ofVirtual().start(() -> request(kept));
+            boolean keepAlive = count % 2 == 0;
+            Thread.ofVirtual().start(() -> request(keepAlive));
         }
     }
 
-    private void request(boolean kept) {
-        Socket socket = kept ? idle.poll() : null;
+    private void request(boolean keepAlive) {
+        Socket socket = keepAlive ? idle.poll() : null;
         try {
             if (socket == null) {
                 socket = new Socket();
@@ -55,38 +55,39 @@ final class LoadClient implements AutoCloseable {
                         new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 10_000);
                 socket.setSoTimeout(10_000);
             }
-            String close = kept ? "" : "Connection: close\r\n";
+            String close = keepAlive ? "" : "Connection: close\r\n";
             socket.getOutputStream()
                     .write(
                             ("GET / HTTP/1.1\r\nHost: test\r\n" + close + "\r\n")
                                     .getBytes(StandardCharsets.US_ASCII));
             InputStream in = socket.getInputStream();
-            var head = new StringBuilder();
-            while (head.indexOf("\r\n\r\n") < 0) {
+            var headers = new StringBuilder();
+            while (headers.indexOf("\r\n\r\n") < 0) {
                 int c = in.read();
                 if (c < 0) {
                     break;
                 }
-                head.append((char) c);
+                headers.append((char) c);
             }
-            String text = head.toString().toLowerCase(Locale.ROOT);
+            String text = headers.toString().toLowerCase(Locale.ROOT);
             if (!text.startsWith("http/1.1 200")) {
                 failures.add(
-                        (kept ? "kept: " : "new: ") + text.lines().findFirst().orElse("nothing"));
+                        (keepAlive ? "kept: " : "new: ")
+                                + text.lines().findFirst().orElse("nothing"));
                 socket.close();
                 return;
             }
             int length =
                     Integer.parseInt(text.replaceFirst("(?s).*content-length: (\\d+).*", "$1"));
             String name = new String(in.readNBytes(length), StandardCharsets.US_ASCII);
-            answers.computeIfAbsent(name, n -> new AtomicInteger()).incrementAndGet();
-            if (kept && !text.contains("connection: close")) {
+            responses.computeIfAbsent(name, n -> new AtomicInteger()).incrementAndGet();
+            if (keepAlive && !text.contains("connection: close")) {
                 idle.add(socket);
             } else {
                 socket.close();
             }
         } catch (IOException e) {
-            failures.add((kept ? "kept: " : "new: ") + e);
+            failures.add((keepAlive ? "kept: " : "new: ") + e);
         } finally {
             running.arriveAndDeregister();
         }
@@ -100,8 +101,8 @@ final class LoadClient implements AutoCloseable {
         return failures;
     }
 
-    int answersOf(String name) {
-        AtomicInteger count = answers.get(name);
+    int responsesFrom(String name) {
+        AtomicInteger count = responses.get(name);
         return count == null ? 0 : count.get();
     }
 

@@ -9,7 +9,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class ManualPagesTest {
     @Test
-    void theManualNamesEachCommandAndItsOptions() {
+    void manualListsCommandsAndOptions() {
         assertThat(ManualPages.PAGES.manual())
                 .startsWith(".TH REGISTRY\\-HAPROXY 1 ")
                 .contains(".SS \"check [options]\"\n", ".B \\-schema\n")

@@ -15,7 +15,7 @@ import registry.haproxy.runtime.UnixRuntimeApi;
 
 /** Helpers for tests that run a real HAProxy. */
 public final class RealHaproxy {
-    private static final Set<Integer> GIVEN = ConcurrentHashMap.newKeySet();
+    private static final Set<Integer> ALLOCATED_PORTS = ConcurrentHashMap.newKeySet();
 
     private RealHaproxy() {}
 
@@ -44,7 +44,7 @@ public final class RealHaproxy {
         var random = new SplittableRandom();
         while (true) {
             int port = random.nextInt(22_000, 32_000);
-            if (!GIVEN.add(port)) {
+            if (!ALLOCATED_PORTS.add(port)) {
                 continue;
             }
             try (var socket = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
@@ -56,10 +56,10 @@ public final class RealHaproxy {
     }
 
     /** Sends one command to a socket. Returns the reply, or empty if the request fails. */
-    static Optional<String> ask(Path socket, String command) {
+    static Optional<String> send(Path socket, String command) {
         try {
             return Optional.of(
-                    new UnixRuntimeApi(socket, java.time.Duration.ofSeconds(5)).ask(command));
+                    new UnixRuntimeApi(socket, java.time.Duration.ofSeconds(5)).sendOnce(command));
         } catch (IOException e) {
             return Optional.empty();
         }

@@ -63,10 +63,10 @@ record Recipe(String title, String yaml, String template) {
      * Writes the recipe's files to a directory and returns its configuration. Only the parts that
      * depend on the host are changed: ports, paths, the user, logging and the certificate's name.
      */
-    ControllerConfig install(Path folder, URI agent) throws IOException {
+    ControllerConfig install(Path directory, URI agent) throws IOException {
         Map<String, Integer> ports = new HashMap<>();
         var mapper = new YAMLMapper();
-        var root = (ObjectNode) mapper.readTree(localize(yaml, folder, ports));
+        var root = (ObjectNode) mapper.readTree(localize(yaml, directory, ports));
         root.put("agents", agent.toString()).put("data_dir", "data");
         ObjectNode haproxy = root.withObjectProperty("haproxy");
         haproxy.put("socket", "ha.sock").put("master_socket", "master.sock");
@@ -77,17 +77,17 @@ record Recipe(String title, String yaml, String template) {
         if (haproxy.path("global").isNull()) {
             haproxy.remove("global");
         }
-        Path files = Files.createDirectories(folder.resolve("haproxy/conf.d")).getParent();
-        Files.writeString(files.resolve("haproxy.tmpl"), localize(template, folder, ports));
+        Path files = Files.createDirectories(directory.resolve("haproxy/conf.d")).getParent();
+        Files.writeString(files.resolve("haproxy.tmpl"), localize(template, directory, ports));
         Files.writeString(files.resolve("haproxy.cfg"), "global\n    maxconn 100\n");
-        return ConfigReader.parse(folder.resolve("input.yaml"), mapper.writeValueAsString(root));
+        return ConfigReader.parse(directory.resolve("input.yaml"), mapper.writeValueAsString(root));
     }
 
-    private static String localize(String text, Path folder, Map<String, Integer> ports) {
+    private static String localize(String text, Path directory, Map<String, Integer> ports) {
         String local =
                 text.replaceAll("(?m)^\\s*(- )?(log|user|group) .*\\n", "")
-                        .replace("/var/lib/registry-haproxy", folder + "/data")
-                        .replace("/etc/haproxy/certs", folder + "/certs/shop.pem")
+                        .replace("/var/lib/registry-haproxy", directory + "/data")
+                        .replace("/etc/haproxy/certs", directory + "/certs/shop.pem")
                         .replace("shop.internal", "localhost")
                         // The backends of the test respond to checks on their own port.
                         .replace("port 8008 ", "");

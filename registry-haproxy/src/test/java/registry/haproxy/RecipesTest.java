@@ -72,10 +72,10 @@ final class RecipesTest {
         tls = TestCertificate.context(root.resolve("shop.pem"));
         List<DynamicTest> tests = new ArrayList<>();
         for (Recipe recipe : Recipe.all()) {
-            Path folder = root.resolve(Integer.toString(tests.size()));
+            Path directory = root.resolve(Integer.toString(tests.size()));
             Future<?> run =
                     runs.submit(() -> {
-                        run(recipe, folder);
+                        run(recipe, directory);
                         return null;
                     });
             tests.add(dynamicTest(recipe.title(), run::get));
@@ -84,23 +84,23 @@ final class RecipesTest {
         return tests;
     }
 
-    private void run(Recipe recipe, Path folder) throws Exception {
-        Path certificates = Files.createDirectories(folder.resolve("certs"));
+    private void run(Recipe recipe, Path directory) throws Exception {
+        Path certificates = Files.createDirectories(directory.resolve("certs"));
         for (String file : List.of("shop.pem", "ca.pem")) {
             Files.copy(root.resolve(file), certificates.resolve(file));
         }
         List<BackendServer> backends = new ArrayList<>();
         try (var registry = new StubRegistry()) {
-            ControllerConfig config = recipe.install(folder, registry.uri());
+            ControllerConfig config = recipe.install(directory, registry.uri());
             registerInstances(config, registry, backends);
-            try (var renderer =
+            try (var controller =
                     new HaproxyController(
                             config,
                             true,
-                            Redirect.appendTo(folder.resolve("haproxy.log").toFile()))) {
-                renderer.start();
+                            Redirect.appendTo(directory.resolve("haproxy.log").toFile()))) {
+                controller.start();
                 await().atMost(120, SECONDS)
-                        .untilAsserted(() -> assertAllInstancesUp(renderer, config));
+                        .untilAsserted(() -> assertAllInstancesUp(controller, config));
                 sendTraffic(targets(config), MasterCli.of(config.haproxy().masterSocket()));
             }
         } finally {
@@ -110,11 +110,12 @@ final class RecipesTest {
         }
     }
 
-    private static void assertAllInstancesUp(HaproxyController renderer, ControllerConfig config) {
-        assertThat(renderer.report().path("inSync").asBoolean())
-                .as("%s", renderer.report())
+    private static void assertAllInstancesUp(
+            HaproxyController controller, ControllerConfig config) {
+        assertThat(controller.report().path("inSync").asBoolean())
+                .as("%s", controller.report())
                 .isTrue();
-        assertThat(renderer.report().path("services"))
+        assertThat(controller.report().path("services"))
                 .hasSize(config.services().size() + config.publish().size())
                 .allMatch(row -> row.path("up").asInt() > 0 && row.path("down").asInt() == 0);
     }
@@ -169,10 +170,12 @@ final class RecipesTest {
                 targets.add(
                         new Target(service.service(), port(bind), service.tls() != null, "x", "/"));
             }
-            Matcher own =
+            Matcher listenSection =
                     Pattern.compile("listen " + service.key() + "\\s+bind (.*)").matcher(template);
-            if (own.find()) {
-                targets.add(new Target(service.service(), port(own.group(1)), false, "x", "/"));
+            if (listenSection.find()) {
+                targets.add(
+                        new Target(
+                                service.service(), port(listenSection.group(1)), false, "x", "/"));
             }
             for (Route route : service.routes()) {
                 for (String key : route.keys()) {
@@ -231,12 +234,12 @@ final class RecipesTest {
                     }
                 }
                 awaitMoreResponses(clients, 1);
-                Set<Long> before = master.look().workers();
+                Set<Long> before = master.processes().workers();
                 master.reload();
                 await().atMost(120, SECONDS)
                         .ignoreExceptions()
                         .until(
-                                () -> master.look().workers(),
+                                () -> master.processes().workers(),
                                 workers -> !workers.isEmpty() && !workers.equals(before));
                 awaitMoreResponses(clients, 3);
             } finally {
@@ -296,20 +299,20 @@ final class RecipesTest {
             String request = "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Length: 0\r\n\r\n";
             socket.getOutputStream()
                     .write(request.formatted(target.path(), target.host()).getBytes(US_ASCII));
-            var head = new StringBuilder();
-            while (head.indexOf("\r\n\r\n") < 0) {
+            var rawHeaders = new StringBuilder();
+            while (rawHeaders.indexOf("\r\n\r\n") < 0) {
                 int next = socket.getInputStream().read();
                 if (next < 0) {
                     throw new IOException("connection closed");
                 }
-                head.append((char) next);
+                rawHeaders.append((char) next);
             }
-            String headers = head.toString().toLowerCase(Locale.ROOT);
+            String headers = rawHeaders.toString().toLowerCase(Locale.ROOT);
             int length =
                     Integer.parseInt(headers.replaceFirst("(?s).*content-length: (\\d+).*", "$1"));
             String body = new String(socket.getInputStream().readNBytes(length), US_ASCII);
             if (!headers.startsWith("http/1.1 200") || !body.equals(target.service())) {
-                throw new IOException("unexpected response: " + head + body);
+                throw new IOException("unexpected response: " + rawHeaders + body);
             }
             return !headers.contains("connection: close");
         }

@@ -35,10 +35,10 @@ public final class RecordingRuntimeApi implements RuntimeApi {
 
     @Override
     public Session connect() {
-        return this::ask;
+        return this::handle;
     }
 
-    private String ask(String command) {
+    private String handle(String command) {
         sent.add(command);
         String reply = replies.get(command);
         if (reply != null) {

@@ -28,16 +28,16 @@ final class RemovedServiceTest extends ControllerFixture {
                     Socket late = connect()) {
                 assertThat(request(late, "/", "")).endsWith("blue");
                 assertThat(request(idle, "/", "")).endsWith("blue");
-                CompletableFuture<String> running = askSlow();
+                CompletableFuture<String> running = sendSlowRequest();
                 await().atMost(15, SECONDS).until(() -> blue.requests() == 3);
                 if (byRestart) {
-                    renderer.abandon();
+                    controller.detach();
                     start(configWith(keepAlive, service.formatted("green")));
                 } else {
-                    renderer.replace(configWith(keepAlive, service.formatted("green")));
+                    controller.updateConfig(configWith(keepAlive, service.formatted("green")));
                 }
                 await().atMost(15, SECONDS).until(() -> status().contains("\"reloads\": 1"));
-                assertThat(answer(frontend, "x", "/")).endsWith("green");
+                assertThat(httpGet(frontend, "x", "/")).endsWith("green");
                 assertThat(request(idle, "/", "")).startsWith("HTTP/1.1 200").endsWith("blue");
                 blue.release();
                 assertThat(running.get(15, SECONDS)).endsWith("blue");
@@ -59,9 +59,9 @@ final class RemovedServiceTest extends ControllerFixture {
             one.stallChecks();
             try (Socket client = connect()) {
                 assertThat(request(client, "/", "")).endsWith("one");
-                renderer.replace(config(service.formatted("renamed", frontend)));
+                controller.updateConfig(config(service.formatted("renamed", frontend)));
                 await().atMost(15, SECONDS).until(() -> serving("renamed").contains(one.port()));
-                assertThat(answer(frontend, "x", "/")).endsWith("one");
+                assertThat(httpGet(frontend, "x", "/")).endsWith("one");
                 assertThat(client.getInputStream().read()).isNegative();
             }
             one.release();
@@ -71,13 +71,13 @@ final class RemovedServiceTest extends ControllerFixture {
 
     @Test
     void removedBackendThatHaproxyRejectsDoesNotBlockTheNewConfiguration() throws Exception {
-        TestCertificate.write(folder.resolve("both.pem"), folder.resolve("ca.pem"));
+        TestCertificate.write(directory.resolve("both.pem"), directory.resolve("ca.pem"));
         registry.put("old", "o1", "127.0.0.1", 20001);
         registry.put("web", "w1", "127.0.0.1", 20002);
         start("old: {bind: '127.0.0.1:%d', server_tls: {ca: ca.pem}}".formatted(frontend));
         await().atMost(15, SECONDS).until(() -> serving("old").contains(20001));
-        Files.delete(folder.resolve("ca.pem"));
-        renderer.replace(config(web("")));
+        Files.delete(directory.resolve("ca.pem"));
+        controller.updateConfig(config(web("")));
         awaitServing(20002);
     }
 }

@@ -32,7 +32,7 @@ final class RequestForwardingTest extends ControllerFixture {
 
     private void startWith(String template) throws IOException {
         Files.writeString(
-                folder.resolve("template"),
+                directory.resolve("template"),
                 template.replace("DEFAULTS", DEFAULTS).replace("PORT", "" + frontend));
         start(configWith("template: template", "web: {}"));
     }
@@ -84,17 +84,17 @@ final class RequestForwardingTest extends ControllerFixture {
                 expected.add(request(clients.getLast(), "/before", headers) + one.lastRequest());
             }
             reload();
-            for (int at = 0; at < clients.size(); at++) {
-                try (Socket client = clients.get(at)) {
+            for (int i = 0; i < clients.size(); i++) {
+                try (Socket client = clients.get(i)) {
                     String actual = request(client, "/after", headers) + one.lastRequest();
                     assertThat(actual).contains("connection: close");
                     assertThat(actual.replace("connection: close\r\n", "").split("\r\n"))
                             .containsExactlyInAnyOrder(
-                                    expected.get(at).replace("/before", "/after").split("\r\n"));
+                                    expected.get(i).replace("/before", "/after").split("\r\n"));
                 }
             }
             await().atMost(15, SECONDS).until(() -> processes().old().isEmpty());
-            assertThat(Files.readAllLines(folder.resolve("haproxy.log")))
+            assertThat(Files.readAllLines(directory.resolve("haproxy.log")))
                     .filteredOn(line -> line.contains("/after"))
                     .hasSize(clients.size())
                     .allMatch(line -> line.contains("present-worker"));
@@ -132,7 +132,7 @@ final class RequestForwardingTest extends ControllerFixture {
             }
             registry.put("web", "w2", "127.0.0.1", two.port());
             awaitSavedState(two.port(), _ -> true);
-            renderer.replace(configWith("template: template", "web: {slots: 16}"));
+            controller.updateConfig(configWith("template: template", "web: {slots: 16}"));
             await().atMost(30, SECONDS).until(() -> file().contains("srv16"));
             List<Future<String>> responses = users.stream().map(threads::submit).toList();
             for (Future<String> response : responses) {

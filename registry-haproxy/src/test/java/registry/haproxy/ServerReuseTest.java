@@ -59,7 +59,7 @@ final class ServerReuseTest extends ControllerFixture {
             start(
                     web(
                             "servers: dynamic\nbackend: [cookie SRV insert indirect nocache dynamic, dynamic-cookie-key k]"));
-            await().atMost(30, SECONDS).until(() -> loaded() > 0);
+            await().atMost(30, SECONDS).until(() -> loadedVersion() > 0);
             registry.put("web", "w1", "", one.port());
             awaitUp(one);
             try (var client = new Socket(InetAddress.getLoopbackAddress(), frontend)) {
@@ -81,6 +81,6 @@ final class ServerReuseTest extends ControllerFixture {
         await().atMost(30, SECONDS)
                 .until(() ->
                         serving("web").equals(Set.of(only.port()))
-                                && answer(frontend, "x", "/").startsWith("HTTP/1.1 200"));
+                                && httpGet(frontend, "x", "/").startsWith("HTTP/1.1 200"));
     }
 }

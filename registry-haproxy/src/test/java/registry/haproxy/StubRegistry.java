@@ -36,7 +36,7 @@ public final class StubRegistry implements AutoCloseable {
                 HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 0);
         port = server.getAddress().getPort();
         server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
-        server.createContext("/v1/", this::answer);
+        server.createContext("/v1/", this::handle);
         server.start();
     }
 
@@ -134,11 +134,11 @@ public final class StubRegistry implements AutoCloseable {
         notifyAll();
     }
 
-    private void answer(HttpExchange exchange) throws IOException {
+    private void handle(HttpExchange exchange) throws IOException {
         String path = exchange.getRequestURI().getPath();
         Map<String, String> query = new HashMap<>();
-        String asText = exchange.getRequestURI().getQuery();
-        for (String part : asText == null ? new String[0] : asText.split("&")) {
+        String queryString = exchange.getRequestURI().getQuery();
+        for (String part : queryString == null ? new String[0] : queryString.split("&")) {
             String[] pair = part.split("=", 2);
             query.put(pair[0], pair.length == 2 ? pair[1] : "");
         }
@@ -150,26 +150,29 @@ public final class StubRegistry implements AutoCloseable {
             return;
         }
         byte[] body;
-        long now;
+        long responseIndex;
         synchronized (this) {
             requests++;
-            long asked = Long.parseLong(query.getOrDefault("index", "0"));
-            long end =
+            long minIndex = Long.parseLong(query.getOrDefault("index", "0"));
+            long deadline =
                     System.nanoTime()
                             + GoDuration.parse(query.getOrDefault("wait", "5m")).toNanos();
-            HttpServer mine = server;
-            while (asked > 0 && index <= asked && server == mine && System.nanoTime() < end) {
+            HttpServer initialServer = server;
+            while (minIndex > 0
+                    && index <= minIndex
+                    && server == initialServer
+                    && System.nanoTime() < deadline) {
                 try {
-                    wait(Math.max(1, Math.min(1000, (end - System.nanoTime()) / 1_000_000)));
+                    wait(Math.max(1, Math.min(1000, (deadline - System.nanoTime()) / 1_000_000)));
                 } catch (InterruptedException e) {
                     throw new IOException(e);
                 }
             }
-            if (server != mine) {
+            if (server != initialServer) {
                 exchange.close();
                 return;
             }
-            now = index;
+            responseIndex = index;
             Map<String, List<String>> listed = new HashMap<>();
             tags.forEach((name, tag) -> listed.put(name, List.of(tag)));
             body =
@@ -183,7 +186,7 @@ public final class StubRegistry implements AutoCloseable {
                                             + "]")
                                     .getBytes(StandardCharsets.UTF_8);
         }
-        exchange.getResponseHeaders().set("X-Consul-Index", Long.toString(now));
+        exchange.getResponseHeaders().set("X-Consul-Index", Long.toString(responseIndex));
         exchange.sendResponseHeaders(200, body.length);
         exchange.getResponseBody().write(body);
         exchange.close();

@@ -23,8 +23,8 @@ public final class TestCertificate {
      * @param bundleFile the file for the certificate and its private key
      * @param certificateFile the file for the certificate only
      */
-    public static void write(Path both, Path alone) throws Exception {
-        Path store = both.resolveSibling("store.p12");
+    public static void write(Path bundleFile, Path certificateFile) throws Exception {
+        Path store = bundleFile.resolveSibling("store.p12");
         String command =
                 System.getProperty("java.home")
                         + "/bin/keytool -genkeypair -alias a -keyalg EC -storetype PKCS12 -storepass secret"
@@ -42,15 +42,17 @@ public final class TestCertificate {
             keys.load(in, password);
         }
         String certificate = pem("CERTIFICATE", keys.getCertificate("a").getEncoded());
-        Files.writeString(alone, certificate);
+        Files.writeString(certificateFile, certificate);
         Files.writeString(
-                both, certificate + pem("PRIVATE KEY", keys.getKey("a", password).getEncoded()));
+                bundleFile,
+                certificate + pem("PRIVATE KEY", keys.getKey("a", password).getEncoded()));
     }
 
     /** Returns a context that presents and trusts the certificate that {@link #write} created. */
-    static SSLContext context(Path both) throws Exception {
+    static SSLContext context(Path bundleFile) throws Exception {
         char[] password = "secret".toCharArray();
-        KeyStore keys = KeyStore.getInstance(both.resolveSibling("store.p12").toFile(), password);
+        KeyStore keys =
+                KeyStore.getInstance(bundleFile.resolveSibling("store.p12").toFile(), password);
         var keyManagers = KeyManagerFactory.getInstance("PKIX");
         keyManagers.init(keys, password);
         var trustManagers = TrustManagerFactory.getInstance("PKIX");

@@ -24,7 +24,7 @@ final class TrafficSplitTest extends ControllerFixture {
     private double canaryPercent() throws IOException {
         int canary = 0;
         for (int request = 0; request < SAMPLE_SIZE; request++) {
-            canary += answer(frontend, "x", "/").endsWith("canary") ? 1 : 0;
+            canary += httpGet(frontend, "x", "/").endsWith("canary") ? 1 : 0;
         }
         return 100.0 * canary / SAMPLE_SIZE;
     }
@@ -46,14 +46,14 @@ final class TrafficSplitTest extends ControllerFixture {
             try (var load = new LoadClient(frontend, 200)) {
                 // Each switch sets the weight of every server that is in use to 0.
                 for (int percent : new int[] {100, 0, 100, 0}) {
-                    renderer.replace(config(split(percent)));
+                    controller.updateConfig(config(split(percent)));
                     awaitCanaryPercent(percent);
                 }
                 load.close();
                 assertThat(load.failures()).isEmpty();
             }
 
-            renderer.replace(config(split(20)));
+            controller.updateConfig(config(split(20)));
             registry.putWith("web", "c2", secondCanary.port(), "\"Tags\":[\"canary\"]");
             await().atMost(30, SECONDS)
                     .until(() -> canaryPercent() > 0 && secondCanary.requests() > 0);

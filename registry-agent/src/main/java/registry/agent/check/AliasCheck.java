@@ -19,7 +19,7 @@ public final class AliasCheck {
      * @param exists whether the aliased service is registered on the node
      * @param isReadable whether the output may include the name and output of a failing check
      */
-    public static CheckResult judge(
+    public static CheckResult evaluate(
             String node,
             String service,
             List<HealthCheck> checks,

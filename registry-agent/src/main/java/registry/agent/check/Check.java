@@ -30,12 +30,12 @@ public interface Check {
     CheckResult run(Context context) throws InterruptedException;
 
     /** Returns the timeout to use if the definition does not set one. */
-    default Duration usualTimeout() {
+    default Duration defaultTimeout() {
         return Duration.ofSeconds(10);
     }
 
     /** Returns the reason why the definition is invalid, or an empty result if it is valid. */
-    default Optional<String> fault() {
+    default Optional<String> validate() {
         return Optional.empty();
     }
 }

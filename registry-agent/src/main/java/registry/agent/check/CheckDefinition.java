@@ -65,17 +65,17 @@ public record CheckDefinition(
         timeout = orNull(timeout);
         ttl = orNull(ttl);
         deregisterCriticalServiceAfter = orNull(deregisterCriticalServiceAfter);
-        var given = new TreeMap<String, JsonNode>(String.CASE_INSENSITIVE_ORDER);
-        given.putAll(kindMembers);
-        given.values().removeIf(Json::isZero);
-        kindMembers = given;
+        var fields = new TreeMap<String, JsonNode>(String.CASE_INSENSITIVE_ORDER);
+        fields.putAll(kindMembers);
+        fields.values().removeIf(Json::isZero);
+        kindMembers = fields;
     }
 
     private static @Nullable Duration orNull(@Nullable Duration duration) {
         return duration == null || duration.isZero() ? null : duration;
     }
 
-    public CheckDefinition as(String otherId, String otherName, String otherServiceId) {
+    public CheckDefinition withIdentity(String otherId, String otherName, String otherServiceId) {
         return copy(otherId, otherName, otherServiceId, token);
     }
 
@@ -122,8 +122,8 @@ public record CheckDefinition(
         return kind == null ? "" : kind.type();
     }
 
-    boolean has(String member) {
-        return kindMembers.containsKey(member);
+    boolean has(String field) {
+        return kindMembers.containsKey(field);
     }
 
     public boolean hasInterval() {

@@ -72,11 +72,11 @@ public record CheckKind(
      * Validates the type-specific fields of a definition without contacting its target. Returns the
      * error, or an empty result if they are valid.
      */
-    public static Optional<String> fault(CheckDefinition definition) {
+    public static Optional<String> validate(CheckDefinition definition) {
         CheckKind kind = of(definition, ALL);
         return kind == null || kind.check == null
                 ? Optional.empty()
-                : kind.checkFor(definition).fault();
+                : kind.checkFor(definition).validate();
     }
 
     Check checkFor(CheckDefinition definition) {

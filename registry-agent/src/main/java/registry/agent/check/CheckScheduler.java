@@ -30,9 +30,9 @@ public final class CheckScheduler {
      * The minimum range of the random delay (jitter) before a check's first run. With many checks
      * waiting for their first run, the range is {@link #JITTER_PER_CHECK} for each of them.
      */
-    private static final Duration MIN_SPREAD = Duration.ofMillis(100);
+    private static final Duration MIN_JITTER = Duration.ofMillis(100);
 
-    private static final Duration SPREAD_PER_CHECK = Duration.ofMillis(2);
+    private static final Duration JITTER_PER_CHECK = Duration.ofMillis(2);
 
     /** A handle for a check that runs until it is stopped. */
     public interface Job {
@@ -50,8 +50,8 @@ public final class CheckScheduler {
     private final List<CheckKind> kinds;
     private final RandomGenerator random;
     private final int outputMaxSize;
-    private final ClientTls verifying;
-    private final ClientTls trusting;
+    private final ClientTls verifyingTls;
+    private final ClientTls skipVerifyTls;
     private final AtomicInteger waitingForFirstRun = new AtomicInteger();
     private final Set<Thread> threads = ConcurrentHashMap.newKeySet();
 
@@ -66,8 +66,8 @@ public final class CheckScheduler {
         this.random = random;
         this.outputMaxSize = outputMaxSize;
         var options = new ClientTls.Options("ca_file", "cert_file", "key_file", "tls_server_name");
-        verifying = new ClientTls(tls, true, "", options);
-        trusting = new ClientTls(tls, false, "", options);
+        verifyingTls = new ClientTls(tls, true, "", options);
+        skipVerifyTls = new ClientTls(tls, false, "", options);
     }
 
     public int outputMaxSize(CheckDefinition definition) {
@@ -85,7 +85,7 @@ public final class CheckScheduler {
      */
     public Job start(
             CheckDefinition definition,
-            boolean confined,
+            boolean restricted,
             ServerClient servers,
             Consumer<CheckResult> listener) {
         Duration interval = definition.interval() == null ? MIN_INTERVAL : definition.interval();
@@ -95,7 +95,7 @@ public final class CheckScheduler {
                     definition.id());
             interval = MIN_INTERVAL;
         }
-        return new Periodic(definition, confined, servers, interval, listener).start();
+        return new PeriodicJob(definition, restricted, servers, interval, listener).start();
     }
 
     /**
@@ -103,21 +103,21 @@ public final class CheckScheduler {
      * still unknown. It grows with the number of waiting checks, up to the interval, so that
      * thousands of checks do not all run at once.
      */
-    Duration firstPause(int others, Duration interval) {
-        long spread = SPREAD_PER_CHECK.multipliedBy(others).toNanos();
+    Duration initialDelay(int waitingChecks, Duration interval) {
+        long jitterNanos = JITTER_PER_CHECK.multipliedBy(waitingChecks).toNanos();
         return Duration.ofNanos(
-                random.nextLong(Math.clamp(spread, MIN_SPREAD.toNanos(), interval.toNanos())));
+                random.nextLong(Math.clamp(jitterNanos, MIN_JITTER.toNanos(), interval.toNanos())));
     }
 
     /**
      * Waits up to the timeout for the check threads to exit. A stopped check may still be killing
      * the processes that it started.
      */
-    public void awaitStopped(Duration limit) throws InterruptedException {
-        long until = System.nanoTime() + limit.toNanos();
+    public void awaitStopped(Duration timeout) throws InterruptedException {
+        long deadlineNanos = System.nanoTime() + timeout.toNanos();
         for (Thread runner : threads) {
-            Duration left = Duration.ofNanos(until - System.nanoTime());
-            if (!left.isPositive() || !runner.join(left)) {
+            Duration remaining = Duration.ofNanos(deadlineNanos - System.nanoTime());
+            if (!remaining.isPositive() || !runner.join(remaining)) {
                 return;
             }
         }
@@ -128,33 +128,33 @@ public final class CheckScheduler {
         return new Check.Context(
                 definition,
                 new CheckTls.Options(
-                        definition.tlsSkipVerify() ? trusting : verifying,
+                        definition.tlsSkipVerify() ? skipVerifyTls : verifyingTls,
                         definition.tlsServerName()),
-                timeout == null || !timeout.isPositive() ? check.usualTimeout() : timeout,
+                timeout == null || !timeout.isPositive() ? check.defaultTimeout() : timeout,
                 outputMaxSize(definition),
                 servers);
     }
 
-    private final class Periodic implements Job {
+    private final class PeriodicJob implements Job {
         private final CheckDefinition definition;
         private final CheckKind kind;
         private final Check check;
         private final Check.Context context;
-        private final boolean confined;
+        private final boolean restricted;
         private final Duration interval;
         private final Consumer<CheckResult> listener;
         private final Thread thread;
 
         /** A signal that has a permit when an early run has been requested. */
-        private final Semaphore wanted = new Semaphore(0);
+        private final Semaphore runRequested = new Semaphore(0);
 
         private int successes;
         private int failures;
         private boolean unexpectedFailureLogged;
 
-        Periodic(
+        PeriodicJob(
                 CheckDefinition definition,
-                boolean confined,
+                boolean restricted,
                 ServerClient servers,
                 Duration interval,
                 Consumer<CheckResult> listener) {
@@ -162,30 +162,32 @@ public final class CheckScheduler {
             kind = Objects.requireNonNull(CheckKind.of(definition, kinds));
             check = kind.checkFor(definition);
             context = context(definition, check, servers);
-            this.confined = confined;
+            this.restricted = restricted;
             this.interval = interval;
             this.listener = listener;
-            Duration pause = firstPause(waitingForFirstRun.getAndIncrement(), interval);
+            Duration initialDelay = initialDelay(waitingForFirstRun.getAndIncrement(), interval);
             this.thread =
-                    Thread.ofVirtual().name("check-" + definition.id()).unstarted(() -> run(pause));
+                    Thread.ofVirtual()
+                            .name("check-" + definition.id())
+                            .unstarted(() -> run(initialDelay));
         }
 
-        Periodic start() {
+        PeriodicJob start() {
             threads.add(thread);
             thread.start();
             return this;
         }
 
-        private void run(Duration firstPause) {
+        private void run(Duration initialDelay) {
             try {
                 try {
-                    pause(firstPause);
+                    awaitNextRun(initialDelay);
                 } finally {
                     waitingForFirstRun.decrementAndGet();
                 }
                 while (true) {
                     runOnce();
-                    pause(interval);
+                    awaitNextRun(interval);
                 }
             } catch (InterruptedException e) {
                 // The check was stopped.
@@ -194,13 +196,13 @@ public final class CheckScheduler {
             }
         }
 
-        private void pause(Duration longest) throws InterruptedException {
-            wanted.tryAcquire(longest.toNanos(), TimeUnit.NANOSECONDS);
-            wanted.drainPermits();
+        private void awaitNextRun(Duration maxDelay) throws InterruptedException {
+            runRequested.tryAcquire(maxDelay.toNanos(), TimeUnit.NANOSECONDS);
+            runRequested.drainPermits();
         }
 
         private void runOnce() throws InterruptedException {
-            CheckResult result = settled(runCheck());
+            CheckResult result = applyThresholds(runCheck());
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
@@ -219,7 +221,7 @@ public final class CheckScheduler {
          */
         private CheckResult runCheck() throws InterruptedException {
             try {
-                return confined ? TcpDialer.confined(check, context) : check.run(context);
+                return restricted ? TcpDialer.runRestricted(check, context) : check.run(context);
             } catch (RuntimeException | Error e) {
                 if (!unexpectedFailureLogged) {
                     unexpectedFailureLogged = true;
@@ -233,7 +235,7 @@ public final class CheckScheduler {
          * Applies the success and failure thresholds. Returns the result to report, or null if no
          * threshold has been reached.
          */
-        private @Nullable CheckResult settled(CheckResult result) {
+        private @Nullable CheckResult applyThresholds(CheckResult result) {
             boolean failed = result.status().equals(HealthCheck.CRITICAL);
             successes = failed ? 0 : successes + 1;
             failures = failed ? failures + 1 : 0;
@@ -242,8 +244,8 @@ public final class CheckScheduler {
                     : successes >= definition.successBeforePassing()) {
                 return result;
             }
-            int warnsFrom = definition.failuresBeforeWarning();
-            if (failed && warnsFrom > 0 && failures >= warnsFrom) {
+            int warningThreshold = definition.failuresBeforeWarning();
+            if (failed && warningThreshold > 0 && failures >= warningThreshold) {
                 return CheckResult.warning(result.output());
             }
             log.debug(
@@ -261,7 +263,7 @@ public final class CheckScheduler {
          */
         @Override
         public boolean runNow() {
-            wanted.release();
+            runRequested.release();
             return kind.hasInterval();
         }
 

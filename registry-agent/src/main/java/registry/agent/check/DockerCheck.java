@@ -30,58 +30,60 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
                                     System.getenv("DOCKER_HOST"), "unix:///var/run/docker.sock")
                             .replaceFirst("^tcp:", "http:"));
 
-    private static final int FRAME_HEAD = 8;
+    private static final int FRAME_HEADER_BYTES = 8;
 
     @Override
-    public CheckResult run(Context with) throws InterruptedException {
-        return run(with, ENGINE);
+    public CheckResult run(Context context) throws InterruptedException {
+        return run(context, ENGINE);
     }
 
-    CheckResult run(Context with, URI engine) throws InterruptedException {
-        var output = new OutputTail(with.maxBytes());
+    CheckResult run(Context context, URI engine) throws InterruptedException {
+        var output = new OutputTail(context.maxBytes());
         Map<String, String> json = Map.of("Content-Type", "application/json");
         try (var docker = RegistryClient.shortLived(engine, json, ClientTls.DEFAULT)) {
             String container = "/containers/" + PercentEncoding.path(dockerContainerId);
-            var program =
+            var execConfig =
                     Map.of(
                             "AttachStdout",
                             true,
                             "AttachStderr",
                             true,
                             "Cmd",
-                            with.definition().args());
-            byte[] body = Json.write(program);
-            Answer made = docker.send("POST", container + "/exec", body, with.timeout());
-            String exec = "/exec/" + read(made).path("Id").asText();
+                            context.definition().args());
+            byte[] body = Json.write(execConfig);
+            Answer created = docker.send("POST", container + "/exec", body, context.timeout());
+            String exec = "/exec/" + parseResponse(created).path("Id").asText();
             byte[] start = Json.write(Map.of("Detach", false, "Tty", false));
-            docker.send("POST", exec + "/start", start, with.timeout(), new Frames(output));
-            JsonNode end = read(docker.get(exec + "/json", with.timeout()));
-            return ScriptCheck.result(end.path("ExitCode").asInt(-1), output, with.maxBytes());
+            docker.send(
+                    "POST", exec + "/start", start, context.timeout(), new FrameDecoder(output));
+            JsonNode execInfo = parseResponse(docker.get(exec + "/json", context.timeout()));
+            return ScriptCheck.result(
+                    execInfo.path("ExitCode").asInt(-1), output, context.maxBytes());
         } catch (SocketTimeoutException e) {
-            return ScriptCheck.timedOut(with.timeout(), output, with.maxBytes());
+            return ScriptCheck.timedOut(context.timeout(), output, context.maxBytes());
         } catch (IOException e) {
             return CheckResult.critical(
                     "failed to run check through Docker at " + engine + ": " + e.getMessage());
         }
     }
 
-    private static JsonNode read(Answer answer) throws IOException {
-        if (!answer.isOk()) {
-            throw new IOException(answer.status() + " " + answer.text().strip());
+    private static JsonNode parseResponse(Answer response) throws IOException {
+        if (!response.isOk()) {
+            throw new IOException(response.status() + " " + response.text().strip());
         }
-        return Json.tree(answer.body());
+        return Json.tree(response.body());
     }
 
     /**
      * A decoder for Docker's multiplexed output stream. Each frame consists of the stream type,
      * three zero bytes, a four-byte length, and the payload.
      */
-    private static final class Frames extends OutputStream {
+    private static final class FrameDecoder extends OutputStream {
         private final OutputTail output;
-        private byte[] head = ByteArrays.NONE;
-        private long left;
+        private byte[] header = ByteArrays.NONE;
+        private long remainingPayload;
 
-        Frames(OutputTail output) {
+        FrameDecoder(OutputTail output) {
             this.output = output;
         }
 
@@ -93,20 +95,27 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
         @Override
         public void write(byte[] bytes, int from, int length) {
             int end = from + length;
-            for (int at = from; at < end; ) {
-                boolean isHead = left == 0;
-                int next = (int) Math.min(end, at + (isHead ? FRAME_HEAD - head.length : left));
-                byte[] piece = Arrays.copyOfRange(bytes, at, next);
-                at = next;
-                if (!isHead) {
-                    output.write(piece, piece.length);
-                    left -= piece.length;
+            for (int position = from; position < end; ) {
+                boolean inHeader = remainingPayload == 0;
+                int next =
+                        (int)
+                                Math.min(
+                                        end,
+                                        position
+                                                + (inHeader
+                                                        ? FRAME_HEADER_BYTES - header.length
+                                                        : remainingPayload));
+                byte[] chunk = Arrays.copyOfRange(bytes, position, next);
+                position = next;
+                if (!inHeader) {
+                    output.write(chunk, chunk.length);
+                    remainingPayload -= chunk.length;
                     continue;
                 }
-                head = ByteArrays.of(head, piece);
-                if (head.length == FRAME_HEAD) {
-                    left = Integer.toUnsignedLong(ByteBuffer.wrap(head).getInt(4));
-                    head = ByteArrays.NONE;
+                header = ByteArrays.of(header, chunk);
+                if (header.length == FRAME_HEADER_BYTES) {
+                    remainingPayload = Integer.toUnsignedLong(ByteBuffer.wrap(header).getInt(4));
+                    header = ByteArrays.NONE;
                 }
             }
         }

@@ -46,8 +46,8 @@ record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
                             .split(" "));
 
     @Override
-    public CheckResult run(Context with) throws InterruptedException {
-        try (var connection = Http2Connection.connect(address(), grpcUseTls, with)) {
+    public CheckResult run(Context context) throws InterruptedException {
+        try (var connection = Http2Connection.connect(address(), grpcUseTls, context)) {
             Http2Connection.Response response = connection.call(requestHeaders(), requestBody());
             requireSuccess(response);
             int status = servingStatus(response.body());

@@ -5,15 +5,15 @@ import java.io.IOException;
 /** A check that passes if an HTTP/2 server acknowledges a PING frame. */
 record H2PingCheck(String h2ping) implements Check {
     @Override
-    public CheckResult run(Context with) throws InterruptedException {
-        String failed = "Failed to dial to " + h2ping + ": ";
+    public CheckResult run(Context context) throws InterruptedException {
+        String errorPrefix = "Failed to dial to " + h2ping + ": ";
         try (Http2Connection connection =
-                Http2Connection.connect(h2ping, with.definition().h2pingUseTls(), with)) {
-            failed = "HTTP2 ping failed: ";
+                Http2Connection.connect(h2ping, context.definition().h2pingUseTls(), context)) {
+            errorPrefix = "HTTP2 ping failed: ";
             connection.ping();
             return CheckResult.passing("HTTP2 ping was successful");
         } catch (IOException e) {
-            return CheckResult.critical(failed + Http2Connection.reason(e));
+            return CheckResult.critical(errorPrefix + Http2Connection.reason(e));
         }
     }
 }

@@ -108,15 +108,15 @@ final class Http2Connection implements AutoCloseable {
      * Connects to {@code host:port} and performs the TLS handshake if requested. No HTTP/2 data is
      * sent yet.
      */
-    static Http2Connection connect(String address, boolean useTls, Check.Context with)
+    static Http2Connection connect(String address, boolean useTls, Check.Context context)
             throws IOException, InterruptedException {
-        Duration timeout = with.timeout();
+        Duration timeout = context.timeout();
         long deadline = System.nanoTime() + timeout.toNanos();
         HostPort to = HostPort.parse(address, -1);
         Socket plain = TcpDialer.connect(to.host(), to.port(), timeout);
         try {
             return new Http2Connection(
-                    useTls ? CheckTls.wrap(plain, to.host(), with.tls(), timeout, "h2") : plain,
+                    useTls ? CheckTls.wrap(plain, to.host(), context.tls(), timeout, "h2") : plain,
                     deadline);
         } catch (IOException e) {
             plain.close();
@@ -126,7 +126,7 @@ final class Http2Connection implements AutoCloseable {
 
     /** Sends a PING frame and blocks until the server acknowledges it. */
     void ping() throws IOException {
-        begin(new Frame(PING, 0, 0, PING_PAYLOAD));
+        sendWithPreface(new Frame(PING, 0, 0, PING_PAYLOAD));
         Frame frame;
         do {
             frame = read();
@@ -145,7 +145,7 @@ final class Http2Connection implements AutoCloseable {
         ByteBuffer block = ByteBuffer.allocate(MAX_FRAME_BYTES);
         headers.forEach(
                 field -> encoder.encode(block, new HttpField(field.getKey(), field.getValue())));
-        begin(
+        sendWithPreface(
                 new Frame(HEADERS, END_HEADERS, REQUEST_STREAM, ByteArrays.rest(block.flip())),
                 new Frame(DATA, END_STREAM, REQUEST_STREAM, body));
         return readResponse();
@@ -155,7 +155,7 @@ final class Http2Connection implements AutoCloseable {
         var decoder = new HpackDecoder(MAX_CONTENT_BYTES, System::nanoTime);
         Frame frame = readResponseFrame();
         MetaData block = readHeaderBlock(frame, decoder);
-        if (!(block instanceof MetaData.Response head)) {
+        if (!(block instanceof MetaData.Response responseHeaders)) {
             throw malformed();
         }
         var body = new ByteArrayOutputStream();
@@ -168,7 +168,8 @@ final class Http2Connection implements AutoCloseable {
             }
         }
         Map<String, String> trailers = frame.type == HEADERS ? fields(block) : Map.of();
-        return new Response(head.getStatus(), fields(head), body.toByteArray(), trailers);
+        return new Response(
+                responseHeaders.getStatus(), fields(responseHeaders), body.toByteArray(), trailers);
     }
 
     /** Returns the next HEADERS or DATA frame of the response. */
@@ -225,7 +226,7 @@ final class Http2Connection implements AutoCloseable {
     }
 
     /** Sends the connection preface and the given frames in one write. */
-    private void begin(Frame... frames) throws IOException {
+    private void sendWithPreface(Frame... frames) throws IOException {
         var all = new ByteArrayOutputStream();
         all.writeBytes(PREFACE);
         write(all, new Frame(SETTINGS, 0, 0, ByteArrays.NONE));
@@ -237,20 +238,20 @@ final class Http2Connection implements AutoCloseable {
 
     private static void write(ByteArrayOutputStream out, Frame frame) {
         int length = frame.payload.length;
-        ByteBuffer head = ByteBuffer.allocate(9);
-        head.put((byte) (length >> 16)).putShort((short) length);
-        head.put((byte) frame.type).put((byte) frame.flags).putInt(frame.stream);
-        out.writeBytes(head.array());
+        ByteBuffer header = ByteBuffer.allocate(9);
+        header.put((byte) (length >> 16)).putShort((short) length);
+        header.put((byte) frame.type).put((byte) frame.flags).putInt(frame.stream);
+        out.writeBytes(header.array());
         out.writeBytes(frame.payload);
     }
 
     /** Reads the next frame, and acknowledges it if it is a SETTINGS or PING frame. */
     private Frame read() throws IOException {
-        long left = (deadline - System.nanoTime()) / 1_000_000;
-        if (left <= 0) {
+        long remainingMillis = (deadline - System.nanoTime()) / 1_000_000;
+        if (remainingMillis <= 0) {
             throw new SocketTimeoutException();
         }
-        socket.setSoTimeout((int) Math.min(left, Integer.MAX_VALUE));
+        socket.setSoTimeout((int) Math.min(remainingMillis, Integer.MAX_VALUE));
         int length = in.readUnsignedByte() << 16 | in.readUnsignedShort();
         int type = in.readUnsignedByte();
         int flags = in.readUnsignedByte();

@@ -29,7 +29,7 @@ record HttpCheck(
     }
 
     @Override
-    public Optional<String> fault() {
+    public Optional<String> validate() {
         try {
             // Spaces are valid here, because they are escaped when the request is sent.
             new Http1RequestEncoder(verb(), http.replace(' ', '+')).addAll(header);
@@ -53,17 +53,17 @@ record HttpCheck(
     }
 
     @Override
-    public CheckResult run(Context with) throws InterruptedException {
-        String shown = GoUrl.withoutPassword(http);
+    public CheckResult run(Context context) throws InterruptedException {
+        String redactedUrl = GoUrl.withoutPassword(http);
         try {
-            HttpCheckClient.Answer answer = follow(with);
+            HttpCheckClient.Response response = sendFollowingRedirects(context);
             String output =
                     "HTTP %s %s: %s Output: %s"
-                            .formatted(verb(), shown, answer.status(), answer.body());
-            if (answer.code() >= 200 && answer.code() <= 299) {
+                            .formatted(verb(), redactedUrl, response.status(), response.body());
+            if (response.code() >= 200 && response.code() <= 299) {
                 return CheckResult.passing(output);
             }
-            return answer.code() == 429
+            return response.code() == 429
                     ? CheckResult.warning(output)
                     : CheckResult.critical(output);
         } catch (IllegalArgumentException e) {
@@ -72,14 +72,15 @@ record HttpCheck(
             // Use Go's format, for example: Get "http://127.0.0.1:1/": dial tcp 127.0.0.1:1:
             // connect: connection refused
             String verb = verb().charAt(0) + verb().substring(1).toLowerCase(Locale.ROOT);
-            return CheckResult.critical(verb + " \"" + shown + "\": " + e.getMessage());
+            return CheckResult.critical(verb + " \"" + redactedUrl + "\": " + e.getMessage());
         }
     }
 
-    private HttpCheckClient.Answer follow(Context with) throws IOException, InterruptedException {
-        long deadline = System.nanoTime() + with.timeout().toNanos();
+    private HttpCheckClient.Response sendFollowingRedirects(Context context)
+            throws IOException, InterruptedException {
+        long deadline = System.nanoTime() + context.timeout().toNanos();
         GoUrl first = GoUrl.parse(http);
-        GoUrl at = first;
+        GoUrl currentUrl = first;
         String verb = verb();
         String payload = body;
         Map<String, List<String>> all = withDefaults(header);
@@ -87,24 +88,31 @@ record HttpCheck(
         for (int followed = 0; ; followed++) {
             var exchange =
                     new HttpCheckClient(
-                            at, verb, fields, payload, with.tls(), deadline, with.maxBytes());
-            HttpCheckClient.Answer answer = exchange.run();
-            if (disableRedirects || !answer.isRedirect()) {
-                return answer;
+                            currentUrl,
+                            verb,
+                            fields,
+                            payload,
+                            context.tls(),
+                            deadline,
+                            context.maxBytes());
+            HttpCheckClient.Response response = exchange.run();
+            if (disableRedirects || !response.isRedirect()) {
+                return response;
             }
             if (followed == MAX_REDIRECTS) {
                 throw new IOException("stopped after " + MAX_REDIRECTS + " redirects");
             }
-            GoUrl to = next(at, answer.location());
-            if (answer.code() <= 303 && !verb.equals("HEAD")) {
+            GoUrl nextUrl = resolveRedirect(currentUrl, response.location());
+            if (response.code() <= 303 && !verb.equals("HEAD")) {
                 verb = "GET";
                 payload = "";
             }
             // As in Go, a custom Host header applies until the first absolute redirect.
             boolean keepsHost =
-                    fields.containsKey("Host") && GoUrl.parse(answer.location()).scheme().isEmpty();
-            fields = redirectHeaders(all, keepsHost, isSameOrSubdomain(to, first));
-            at = to;
+                    fields.containsKey("Host")
+                            && GoUrl.parse(response.location()).scheme().isEmpty();
+            fields = redirectHeaders(all, keepsHost, isSameOrSubdomain(nextUrl, first));
+            currentUrl = nextUrl;
         }
     }
 
@@ -128,7 +136,7 @@ record HttpCheck(
         return kept;
     }
 
-    private static GoUrl next(GoUrl from, String location) throws IOException {
+    private static GoUrl resolveRedirect(GoUrl from, String location) throws IOException {
         try {
             return from.resolve(location);
         } catch (IllegalArgumentException e) {

@@ -45,7 +45,7 @@ public record HttpCheckClient(
      * @param status the status code and reason phrase as the server sent them
      * @param location the {@code Location} header, or an empty string
      */
-    public record Answer(int code, String status, String location, String body) {
+    public record Response(int code, String status, String location, String body) {
         boolean isRedirect() {
             return !location.isEmpty()
                     && switch (code) {
@@ -60,11 +60,11 @@ public record HttpCheckClient(
      *
      * @throws IOException if the request fails, with the wording of Go's HTTP client where possible
      */
-    public Answer run() throws IOException, InterruptedException {
-        return run(ProxyEnvironment.OF_ENVIRONMENT);
+    public Response run() throws IOException, InterruptedException {
+        return run(ProxyEnvironment.SYSTEM);
     }
 
-    Answer run(ProxyEnvironment proxies) throws IOException, InterruptedException {
+    Response run(ProxyEnvironment proxies) throws IOException, InterruptedException {
         boolean secure = url.scheme().equals("https");
         if (!secure && !url.scheme().equals("http")) {
             throw new IOException("unsupported protocol scheme \"" + url.scheme() + "\"");
@@ -76,19 +76,21 @@ public record HttpCheckClient(
         if (url.port() > 65535) {
             throw new IOException("dial tcp: address " + url.port() + ": invalid port");
         }
-        GoUrl proxy = proxies.towards(url);
+        GoUrl proxy = proxies.proxyFor(url);
         byte[] request = request(proxy == null || secure || isSocks(proxy) ? null : proxy);
         try (Socket plain =
                         proxy == null
-                                ? TcpDialer.connect(host, url.port(), left())
+                                ? TcpDialer.connect(host, url.port(), remainingTime())
                                 : connect(proxy, host, secure);
                 Socket socket =
-                        secure ? CheckTls.wrap(plain, host, tls, left(), "http/1.1") : plain) {
+                        secure
+                                ? CheckTls.wrap(plain, host, tls, remainingTime(), "http/1.1")
+                                : plain) {
             // Write on another thread, because socket writes have no timeout and the server may
             // not be reading.
             Thread.startVirtualThread(() -> send(socket, request));
             var in = new BufferedInputStream(new DeadlineInputStream(socket), 2048);
-            return answer(in);
+            return readResponse(in);
         } catch (SocketTimeoutException e) {
             throw new IOException(
                     "context deadline exceeded (Client.Timeout exceeded while awaiting headers)",
@@ -113,8 +115,8 @@ public record HttpCheckClient(
         if (!socks && !proxy.scheme().equals("http")) {
             throw new IOException("proxyconnect tcp: unsupported scheme " + proxy.scheme());
         }
-        TcpDialer.checkReach(host, left());
-        Socket socket = TcpDialer.connect(proxy.host(), proxy.port(), left());
+        TcpDialer.checkAllowed(host, remainingTime());
+        Socket socket = TcpDialer.connect(proxy.host(), proxy.port(), remainingTime());
         try {
             if (socks) {
                 Socks5.connect(
@@ -134,9 +136,9 @@ public record HttpCheckClient(
     }
 
     private void openTunnel(Socket socket, GoUrl proxy, String server) throws IOException {
-        var head = new Http1RequestEncoder("CONNECT", server).add("Host", server);
-        head.add("Proxy-Authorization", proxy.authorization());
-        socket.getOutputStream().write(head.toBytes());
+        var request = new Http1RequestEncoder("CONNECT", server).add("Host", server);
+        request.add("Proxy-Authorization", proxy.authorization());
+        socket.getOutputStream().write(request.toBytes());
         var response = Http1Response.read(new DeadlineInputStream(socket));
         if (response.code() != 200) {
             throw new IOException("proxy: " + response.status());
@@ -159,38 +161,38 @@ public record HttpCheckClient(
         }
     }
 
-    private Duration left() throws SocketTimeoutException {
-        long left = deadline - System.nanoTime();
-        if (left <= 0) {
+    private Duration remainingTime() throws SocketTimeoutException {
+        long remainingNanos = deadline - System.nanoTime();
+        if (remainingNanos <= 0) {
             throw new SocketTimeoutException();
         }
-        return Duration.ofNanos(left);
+        return Duration.ofNanos(remainingNanos);
     }
 
     private byte[] request(@Nullable GoUrl proxy) throws IOException {
         String server = proxy == null ? "" : "http://" + url.authority();
-        var text = new Http1RequestEncoder(method, server + url.target());
+        var encoder = new Http1RequestEncoder(method, server + url.target());
         if (proxy != null) {
-            text.add("Proxy-Authorization", proxy.authorization());
+            encoder.add("Proxy-Authorization", proxy.authorization());
         }
         if (!header.containsKey("Host")) {
-            text.add("Host", url.authority());
+            encoder.add("Host", url.authority());
         }
         if (!header.containsKey("Authorization")) {
-            text.add("Authorization", url.authorization());
+            encoder.add("Authorization", url.authorization());
         }
         if (requestsGzip()) {
-            text.add("Accept-Encoding", "gzip");
+            encoder.add("Accept-Encoding", "gzip");
         }
-        text.addAll(header).add("Connection", "close");
+        encoder.addAll(header).add("Connection", "close");
         byte[] content = body.getBytes(StandardCharsets.UTF_8);
         if (content.length > 0 || method.equals("POST") || method.equals("PUT")) {
-            text.add("Content-Length", String.valueOf(content.length));
+            encoder.add("Content-Length", String.valueOf(content.length));
         }
-        return ByteArrays.of(text.toBytes(), content);
+        return ByteArrays.of(encoder.toBytes(), content);
     }
 
-    private Answer answer(InputStream in) throws IOException {
+    private Response readResponse(InputStream in) throws IOException {
         var response = Http1Response.read(in);
         int code = response.code();
         var output = new OutputTail(maxBytes);
@@ -209,7 +211,7 @@ public record HttpCheckClient(
                 // Only the status determines the result. The body may be an endless stream.
             }
         }
-        return new Answer(code, response.status(), response.field("Location"), output.text());
+        return new Response(code, response.status(), response.field("Location"), output.text());
     }
 
     /**
@@ -232,7 +234,7 @@ public record HttpCheckClient(
 
         @Override
         public int read(byte[] bytes, int offset, int length) throws IOException {
-            socket.setSoTimeout(Math.clamp(left().toMillis(), 1, Integer.MAX_VALUE));
+            socket.setSoTimeout(Math.clamp(remainingTime().toMillis(), 1, Integer.MAX_VALUE));
             return in.read(bytes, offset, length);
         }
     }

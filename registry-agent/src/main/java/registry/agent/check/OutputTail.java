@@ -12,7 +12,7 @@ public final class OutputTail {
     private final int limit;
 
     @GuardedBy("this")
-    private final ByteArrayOutputStream kept = new ByteArrayOutputStream();
+    private final ByteArrayOutputStream retained = new ByteArrayOutputStream();
 
     @GuardedBy("this")
     private long total;
@@ -40,18 +40,18 @@ public final class OutputTail {
     }
 
     synchronized void write(byte[] bytes, int length) {
-        kept.write(bytes, 0, length);
+        retained.write(bytes, 0, length);
         total += length;
-        if (kept.size() > 2L * limit) {
+        if (retained.size() > 2L * limit) {
             byte[] last = last();
-            kept.reset();
-            kept.writeBytes(last);
+            retained.reset();
+            retained.writeBytes(last);
         }
     }
 
     @GuardedBy("this")
     private byte[] last() {
-        byte[] all = kept.toByteArray();
+        byte[] all = retained.toByteArray();
         return Arrays.copyOfRange(all, Math.max(0, all.length - limit), all.length);
     }
 

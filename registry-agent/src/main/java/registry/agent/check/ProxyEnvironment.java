@@ -15,8 +15,8 @@ import registry.common.net.IpNetwork;
  * The proxy settings from {@code HTTP_PROXY}, {@code HTTPS_PROXY} and {@code NO_PROXY}. Source:
  * pkg.go.dev/golang.org/x/net/http/httpproxy
  */
-record ProxyEnvironment(String http, String https, List<String> exceptions) {
-    static final ProxyEnvironment OF_ENVIRONMENT = of(System.getenv());
+record ProxyEnvironment(String http, String https, List<String> noProxy) {
+    static final ProxyEnvironment SYSTEM = of(System.getenv());
 
     static ProxyEnvironment of(Map<String, String> environment) {
         return new ProxyEnvironment(
@@ -36,7 +36,7 @@ record ProxyEnvironment(String http, String https, List<String> exceptions) {
      * Returns the proxy for a URL, or null to connect directly. Loopback addresses and {@code
      * localhost} are never proxied.
      */
-    @Nullable GoUrl towards(GoUrl server) {
+    @Nullable GoUrl proxyFor(GoUrl server) {
         String proxy = server.scheme().equals("https") ? https : http;
         String host = server.host().toLowerCase(Locale.ROOT);
         InetAddress address = IpAddresses.isIp(host) ? InetAddress.ofLiteral(host) : null;
@@ -45,24 +45,24 @@ record ProxyEnvironment(String http, String https, List<String> exceptions) {
                         || host.isEmpty()
                         || host.equals("localhost")
                         || address != null && address.isLoopbackAddress()
-                        || exceptions.stream()
-                                .anyMatch(
-                                        each -> covers(each.strip(), host, address, server.port()));
+                        || noProxy.stream()
+                                .anyMatch(each ->
+                                        matches(each.strip(), host, address, server.port()));
         return direct ? null : GoUrl.parse(proxy.contains("://") ? proxy : "http://" + proxy);
     }
 
-    private static boolean covers(
-            String exception, String host, @Nullable InetAddress address, int port) {
-        if (exception.isEmpty() || exception.equals("*")) {
-            return !exception.isEmpty();
+    private static boolean matches(
+            String pattern, String host, @Nullable InetAddress address, int port) {
+        if (pattern.isEmpty() || pattern.equals("*")) {
+            return !pattern.isEmpty();
         }
         try {
-            if (exception.contains("/")) {
-                return address != null && IpNetwork.parse(exception).contains(address);
+            if (pattern.contains("/")) {
+                return address != null && IpNetwork.parse(pattern).contains(address);
             }
-            HostPort named = HostPort.parse(exception, port);
-            String name = named.host();
-            if (named.port() != port) {
+            HostPort hostPort = HostPort.parse(pattern, port);
+            String name = hostPort.host();
+            if (hostPort.port() != port) {
                 return false;
             }
             if (IpAddresses.isIp(name)) {

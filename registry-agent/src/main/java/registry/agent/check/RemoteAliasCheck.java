@@ -17,35 +17,38 @@ import registry.server.health.HealthEndpoint;
  * when the checks of that node change or the wait time expires.
  */
 final class RemoteAliasCheck implements Check {
-    private static final Duration HOLD = Duration.ofMinutes(5);
+    private static final Duration MAX_WAIT = Duration.ofMinutes(5);
 
     private long index;
 
     @Override
-    public CheckResult run(Context with) throws InterruptedException {
+    public CheckResult run(Context context) throws InterruptedException {
         try {
-            ApiResponse reply = ask(with, HealthEndpoint.NODE, index);
+            ApiResponse reply = query(context, HealthEndpoint.NODE, index);
             index = reply.index() < index ? 0 : reply.index();
-            return judge(with, reply);
+            return evaluate(context, reply);
         } catch (ApiException e) {
             index = 0;
             return CheckResult.critical("Failure checking aliased node or service: " + e.text());
         }
     }
 
-    private static CheckResult judge(Context with, ApiResponse reply) throws InterruptedException {
-        String service = with.definition().aliasService();
+    private static CheckResult evaluate(Context context, ApiResponse reply)
+            throws InterruptedException {
+        String service = context.definition().aliasService();
         List<HealthCheck> checks = List.of(Json.read(reply.body(), HealthCheck[].class));
         boolean exists =
                 checks.stream().anyMatch(check -> check.serviceId().equalsIgnoreCase(service))
-                        || !service.isEmpty() && isRegistered(with, service);
+                        || !service.isEmpty() && isRegistered(context, service);
         // The servers have already removed the checks that the token may not read.
-        return AliasCheck.judge(with.definition().aliasNode(), service, checks, exists, _ -> true);
+        return AliasCheck.evaluate(
+                context.definition().aliasNode(), service, checks, exists, _ -> true);
     }
 
-    private static boolean isRegistered(Context with, String service) throws InterruptedException {
+    private static boolean isRegistered(Context context, String service)
+            throws InterruptedException {
         JsonNode services =
-                Json.tree(ask(with, CatalogEndpoint.NODE_SERVICES, 0).body()).path("Services");
+                Json.tree(query(context, CatalogEndpoint.NODE_SERVICES, 0).body()).path("Services");
         for (JsonNode candidate : services) {
             if (candidate.path("ID").asText().equalsIgnoreCase(service)) {
                 return true;
@@ -54,11 +57,11 @@ final class RemoteAliasCheck implements Check {
         return false;
     }
 
-    private static ApiResponse ask(Context with, RpcRoute route, long minIndex)
+    private static ApiResponse query(Context context, RpcRoute route, long minIndex)
             throws InterruptedException {
-        return with.servers()
+        return context.servers()
                 .call(
-                        ServerRequest.of(route, with.definition().aliasNode())
-                                .waiting(minIndex, HOLD));
+                        ServerRequest.of(route, context.definition().aliasNode())
+                                .waiting(minIndex, MAX_WAIT));
     }
 }

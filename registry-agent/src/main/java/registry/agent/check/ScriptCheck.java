@@ -21,7 +21,7 @@ import registry.common.os.HostEnvironment;
  */
 public record ScriptCheck() implements Check {
     private static final Logger log = LoggerFactory.getLogger(ScriptCheck.class);
-    private static final File NOTHING = new File("/dev/null");
+    private static final File DEV_NULL = new File("/dev/null");
 
     /**
      * Whether {@code setsid} from util-linux is available. Without it, only current descendants can
@@ -30,15 +30,15 @@ public record ScriptCheck() implements Check {
     private static final boolean HAS_SETSID = Files.isExecutable(Path.of("/usr/bin/setsid"));
 
     /** How long to wait for the output pipe to close after the process has exited or was killed. */
-    private static final Duration LAST_WORDS = Duration.ofSeconds(1);
+    private static final Duration OUTPUT_DRAIN_TIMEOUT = Duration.ofSeconds(1);
 
     @Override
-    public CheckResult run(Context with) throws InterruptedException {
-        return run(with.definition().args(), with.timeout(), with.maxBytes());
+    public CheckResult run(Context context) throws InterruptedException {
+        return run(context.definition().args(), context.timeout(), context.maxBytes());
     }
 
     @Override
-    public Duration usualTimeout() {
+    public Duration defaultTimeout() {
         return Duration.ofSeconds(30);
     }
 
@@ -53,15 +53,15 @@ public record ScriptCheck() implements Check {
         var output = new OutputTail(maxBytes);
         Thread reader = output.read(process.getInputStream());
         try {
-            boolean ended = process.waitFor(timeout.toNanos(), TimeUnit.NANOSECONDS);
+            boolean exited = process.waitFor(timeout.toNanos(), TimeUnit.NANOSECONDS);
             // The result is known once the process exits. Kill any child process that still holds
             // the pipe open.
-            if (ended && !reader.join(LAST_WORDS)) {
+            if (exited && !reader.join(OUTPUT_DRAIN_TIMEOUT)) {
                 killGroup(process);
             }
-            if (!ended) {
+            if (!exited) {
                 killGroup(process);
-                reader.join(LAST_WORDS);
+                reader.join(OUTPUT_DRAIN_TIMEOUT);
                 return timedOut(timeout, output, maxBytes);
             }
         } catch (InterruptedException e) {
@@ -96,7 +96,7 @@ public record ScriptCheck() implements Check {
         command.addAll(args.subList(1, args.size()));
         return HostEnvironment.restore(new ProcessBuilder(command))
                 .redirectErrorStream(true)
-                .redirectInput(NOTHING)
+                .redirectInput(DEV_NULL)
                 .start();
     }
 
@@ -107,25 +107,25 @@ public record ScriptCheck() implements Check {
      *
      * @throws IOException with Go's message if the file does not exist or is not executable
      */
-    public static String resolve(String program) throws IOException {
-        if (program.contains("/")) {
-            Path path = Path.of(program);
+    public static String resolve(String executable) throws IOException {
+        if (executable.contains("/")) {
+            Path path = Path.of(executable);
             if (!Files.exists(path)) {
-                throw new IOException("fork/exec " + program + ": no such file or directory");
+                throw new IOException("fork/exec " + executable + ": no such file or directory");
             }
             if (Files.isDirectory(path) || !Files.isExecutable(path)) {
-                throw new IOException("fork/exec " + program + ": permission denied");
+                throw new IOException("fork/exec " + executable + ": permission denied");
             }
-            return program;
+            return executable;
         }
         String path = System.getenv("PATH");
         for (String dir : (path == null ? "" : path).split(":")) {
-            Path candidate = Path.of(dir.isEmpty() ? "." : dir, program);
+            Path candidate = Path.of(dir.isEmpty() ? "." : dir, executable);
             if (Files.isRegularFile(candidate) && Files.isExecutable(candidate)) {
                 return candidate.toString();
             }
         }
-        throw new IOException("exec: \"" + program + "\": executable file not found in $PATH");
+        throw new IOException("exec: \"" + executable + "\": executable file not found in $PATH");
     }
 
     private static String text(OutputTail output, int maxBytes) {
@@ -137,12 +137,12 @@ public record ScriptCheck() implements Check {
 
     /** Kills the process, its process group, and all of its descendants. */
     private static void killGroup(Process process) {
-        List<ProcessHandle> family = process.descendants().toList();
+        List<ProcessHandle> descendants = process.descendants().toList();
         if (HAS_SETSID) {
             try {
                 new ProcessBuilder("/bin/sh", "-c", "kill -9 -" + process.pid())
                         .redirectErrorStream(true)
-                        .redirectOutput(NOTHING)
+                        .redirectOutput(DEV_NULL)
                         .start();
             } catch (IOException e) {
                 log.warn(
@@ -150,7 +150,7 @@ public record ScriptCheck() implements Check {
                         e.getMessage());
             }
         }
-        family.forEach(ProcessHandle::destroyForcibly);
+        descendants.forEach(ProcessHandle::destroyForcibly);
         process.destroyForcibly();
     }
 }

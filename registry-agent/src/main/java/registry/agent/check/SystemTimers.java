@@ -41,11 +41,12 @@ public final class SystemTimers implements Timers {
             return () -> {};
         }
         ScheduledFuture<?> pending =
-                executor.schedule(() -> guarded(task), delay.toNanos(), TimeUnit.NANOSECONDS);
+                executor.schedule(
+                        () -> runAndLogFailure(task), delay.toNanos(), TimeUnit.NANOSECONDS);
         return () -> pending.cancel(false);
     }
 
-    private static void guarded(Runnable task) {
+    private static void runAndLogFailure(Runnable task) {
         try {
             task.run();
         } catch (RuntimeException e) {

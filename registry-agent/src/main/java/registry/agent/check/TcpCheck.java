@@ -11,12 +11,13 @@ import registry.common.net.HostPort;
  */
 record TcpCheck(String tcp, boolean tcpUseTls) implements Check {
     @Override
-    public CheckResult run(Context with) throws InterruptedException {
+    public CheckResult run(Context context) throws InterruptedException {
         try {
             HostPort target = HostPort.parse(tcp, -1);
-            try (Socket plain = TcpDialer.connect(target.host(), target.port(), with.timeout())) {
+            try (Socket plain =
+                    TcpDialer.connect(target.host(), target.port(), context.timeout())) {
                 if (tcpUseTls) {
-                    CheckTls.wrap(plain, target.host(), with.tls(), with.timeout()).close();
+                    CheckTls.wrap(plain, target.host(), context.tls(), context.timeout()).close();
                 }
             }
             return CheckResult.passing(

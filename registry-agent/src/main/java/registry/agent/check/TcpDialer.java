@@ -48,7 +48,7 @@ final class TcpDialer {
      * The link-local and cloud metadata networks, where any local process can obtain the host's
      * credentials.
      */
-    private static final List<IpNetwork> METADATA =
+    private static final List<IpNetwork> METADATA_NETWORKS =
             Stream.of(
                             "169.254.0.0/16",
                             "fe80::/10",
@@ -63,7 +63,7 @@ final class TcpDialer {
     /** The delay before the next address is tried in parallel. Go uses the same value. */
     private static final Duration FALLBACK_DELAY = Duration.ofMillis(300);
 
-    private static final ScopedValue<Boolean> CONFINED = ScopedValue.newInstance();
+    private static final ScopedValue<Boolean> RESTRICTED = ScopedValue.newInstance();
 
     private TcpDialer() {}
 
@@ -72,8 +72,9 @@ final class TcpDialer {
      * those reached through a host name or a redirect. This prevents server-side request forgery
      * (SSRF).
      */
-    static CheckResult confined(Check check, Check.Context with) throws InterruptedException {
-        return ScopedValue.where(CONFINED, true).call(() -> check.run(with));
+    static CheckResult runRestricted(Check check, Check.Context context)
+            throws InterruptedException {
+        return ScopedValue.where(RESTRICTED, true).call(() -> check.run(context));
     }
 
     /** Resolves the host and connects to the first of its addresses that accepts. */
@@ -146,63 +147,66 @@ final class TcpDialer {
      */
     static InetAddress[] resolve(String network, String host, Duration timeout)
             throws IOException, InterruptedException {
-        return reached(network, lookUp(network, host, timeout));
+        return filterAllowed(network, lookUp(network, host, timeout));
     }
 
     /**
      * Throws if a restricted check must not reach the host, which also applies through a proxy. A
      * name that cannot be resolved locally is left to the proxy.
      */
-    static void checkReach(String host, Duration timeout) throws IOException, InterruptedException {
-        if (CONFINED.isBound()) {
+    static void checkAllowed(String host, Duration timeout)
+            throws IOException, InterruptedException {
+        if (RESTRICTED.isBound()) {
             InetAddress[] all;
             try {
                 all = lookUp("tcp", host, timeout);
             } catch (IOException unknown) {
                 return;
             }
-            reached("tcp", all);
+            filterAllowed("tcp", all);
         }
     }
 
-    private static InetAddress[] reached(String network, InetAddress[] all) throws IOException {
-        if (!CONFINED.isBound()) {
+    private static InetAddress[] filterAllowed(String network, InetAddress[] all)
+            throws IOException {
+        if (!RESTRICTED.isBound()) {
             return all;
         }
-        InetAddress[] reached =
+        InetAddress[] allowed =
                 Arrays.stream(all)
-                        .filter(each -> METADATA.stream().noneMatch(net -> net.contains(each)))
+                        .filter(address ->
+                                METADATA_NETWORKS.stream().noneMatch(net -> net.contains(address)))
                         .toArray(InetAddress[]::new);
-        if (reached.length == 0) {
+        if (allowed.length == 0) {
             throw new IOException(
                     "dial %s: %s is a link-local address or a cloud metadata address; set "
                             + "enable_link_local_checks to allow it for checks registered through the"
                             + " API".formatted(network, IpAddresses.shortest(all[0])));
         }
-        return reached;
+        return allowed;
     }
 
     private static InetAddress[] lookUp(String network, String host, Duration timeout)
             throws IOException, InterruptedException {
-        String failed = "dial " + network + ": lookup " + host + ": ";
+        String errorPrefix = "dial " + network + ": lookup " + host + ": ";
         if (IpAddresses.isIp(host)) {
             return new InetAddress[] {InetAddress.ofLiteral(host)};
         }
         if (host.matches("[0-9.]+")) {
             // The system resolver treats 127.1 as an IP address, but Go treats it as a host name.
-            throw new IOException(failed + "no such host");
+            throw new IOException(errorPrefix + "no such host");
         }
         var lookup = new FutureTask<>(() -> InetAddress.getAllByName(host));
         RESOLVER.execute(lookup);
         try {
             return lookup.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
         } catch (TimeoutException e) {
-            throw new IOException(failed + "i/o timeout", e);
+            throw new IOException(errorPrefix + "i/o timeout", e);
         } catch (ExecutionException e) {
             if (e.getCause() instanceof UnknownHostException) {
-                throw new IOException(failed + "no such host", e);
+                throw new IOException(errorPrefix + "no such host", e);
             }
-            throw new IOException(failed + e.getCause(), e);
+            throw new IOException(errorPrefix + e.getCause(), e);
         }
     }
 
@@ -211,14 +215,16 @@ final class TcpDialer {
         return switch (e) {
             case SocketTimeoutException _ -> "i/o timeout";
             case NoRouteToHostException _ -> "connect: no route to host";
-            case ConnectException _ when says(e, "refused") -> "connect: connection refused";
-            case IOException _ when says(e, "unreachable") -> "connect: network is unreachable";
-            case IOException _ when says(e, "reset") -> "read: connection reset by peer";
+            case ConnectException _ when messageContains(e, "refused") ->
+                    "connect: connection refused";
+            case IOException _ when messageContains(e, "unreachable") ->
+                    "connect: network is unreachable";
+            case IOException _ when messageContains(e, "reset") -> "read: connection reset by peer";
             default -> String.valueOf(e.getMessage());
         };
     }
 
-    private static boolean says(IOException e, String word) {
+    private static boolean messageContains(IOException e, String word) {
         String message = e.getMessage();
         return message != null && message.contains(word);
     }

@@ -10,11 +10,11 @@ import java.time.Duration;
  */
 public final class TtlCheck implements CheckScheduler.Job {
     /** The prefix of the output of a check whose TTL has expired. */
-    public static final String SILENT = "TTL expired";
+    public static final String EXPIRED_OUTPUT = "TTL expired";
 
     private final Duration ttl;
     private final Timers timers;
-    private final Runnable expired;
+    private final Runnable onExpired;
 
     @GuardedBy("this")
     private long deadline;
@@ -34,21 +34,21 @@ public final class TtlCheck implements CheckScheduler.Job {
      * @param onExpired the callback for each expiry, which runs on the timer thread and must not
      *     block
      */
-    public TtlCheck(Duration ttl, Timers timers, Runnable expired) {
+    public TtlCheck(Duration ttl, Timers timers, Runnable onExpired) {
         this.ttl = ttl;
         this.timers = timers;
-        this.expired = expired;
+        this.onExpired = onExpired;
         this.timer = () -> {};
     }
 
     /**
      * Returns the critical result for an expired TTL, including the last output if there was any.
      */
-    public static CheckResult silent(String lastOutput) {
+    public static CheckResult expiredResult(String lastOutput) {
         return CheckResult.critical(
                 lastOutput.isEmpty()
-                        ? SILENT
-                        : SILENT + " (last output before timeout follows): " + lastOutput);
+                        ? EXPIRED_OUTPUT
+                        : EXPIRED_OUTPUT + " (last output before timeout follows): " + lastOutput);
     }
 
     /** Restarts the TTL. */
@@ -66,22 +66,22 @@ public final class TtlCheck implements CheckScheduler.Job {
     @GuardedBy("this")
     private void arm(Duration delay) {
         armed = true;
-        timer = timers.after(delay, this::due);
+        timer = timers.after(delay, this::onTimer);
     }
 
-    private void due() {
+    private void onTimer() {
         synchronized (this) {
             if (stopped) {
                 return;
             }
-            long left = deadline - timers.nanos();
-            if (left > 0) {
-                arm(Duration.ofNanos(left));
+            long remainingNanos = deadline - timers.nanos();
+            if (remainingNanos > 0) {
+                arm(Duration.ofNanos(remainingNanos));
                 return;
             }
             armed = false;
         }
-        expired.run();
+        onExpired.run();
     }
 
     @Override

@@ -14,15 +14,15 @@ import registry.common.net.HostPort;
  */
 record UdpCheck(String udp) implements Check {
     @Override
-    public CheckResult run(Context with) throws InterruptedException {
+    public CheckResult run(Context context) throws InterruptedException {
         var success = CheckResult.passing("UDP connect " + udp + ": Success");
         try (var socket = new DatagramSocket()) {
             HostPort to = HostPort.parse(udp, "udp", -1);
             var target =
                     new InetSocketAddress(
-                            TcpDialer.resolve("udp", to.host(), with.timeout())[0], to.port());
+                            TcpDialer.resolve("udp", to.host(), context.timeout())[0], to.port());
             socket.connect(target);
-            socket.setSoTimeout(Math.clamp(with.timeout().toMillis(), 1, Integer.MAX_VALUE));
+            socket.setSoTimeout(Math.clamp(context.timeout().toMillis(), 1, Integer.MAX_VALUE));
             // Send one byte, because Java does not transmit an empty datagram here.
             socket.send(new DatagramPacket(new byte[1], 1));
             socket.receive(new DatagramPacket(new byte[1], 1));

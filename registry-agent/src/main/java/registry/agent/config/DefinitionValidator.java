@@ -106,7 +106,7 @@ public final class DefinitionValidator {
                         rule(
                                 check.failuresBeforeWarning() > check.failuresBeforeCritical(),
                                 "FailuresBeforeWarning can't be higher than FailuresBeforeCritical"))
-                .or(() -> CheckKind.fault(check))
+                .or(() -> CheckKind.validate(check))
                 .map(text -> "Invalid check: " + text);
     }
 

@@ -32,46 +32,46 @@ record AuthoritativeAnswers(
         String datacenter,
         String domain,
         Name name,
-        DnsCatalogCache reads,
-        BiFunction<RecordTarget, Asked, List<Record>> hosts) {
-    private static final int PRIORITY = 1;
+        DnsCatalogCache catalog,
+        BiFunction<RecordTarget, Lookup, List<Record>> hostResolver) {
+    private static final int SRV_PRIORITY = 1;
     private static final int MAX_NAME_SERVERS = 3;
-    private static final String SERVERS = "consul";
+    private static final String SERVER_SERVICE = "consul";
 
     /**
      * A query for a name in this domain.
      *
      * @param depth the number of CNAMEs that were followed to reach this name
      */
-    record Asked(Name name, int type, ResponseTruncator sizeLimit, DnsPeer client, int depth) {}
+    record Lookup(Name name, int type, ResponseTruncator sizeLimit, DnsPeer client, int depth) {}
 
     /** Returns {@code DATACENTER.DOMAIN}, the suffix of node and service names. */
-    String ofDatacenter() {
+    String datacenterSuffix() {
         return datacenter + "." + domain;
     }
 
-    ResponseBuilder answer(Asked asked) {
+    ResponseBuilder answer(Lookup lookup) {
         var response = new ResponseBuilder();
-        switch (asked.type()) {
+        switch (lookup.type()) {
             case Type.SOA -> {
                 response.add(soa());
-                for (ResponseBuilder.Group server : nameServers(asked.client())) {
+                for (ResponseBuilder.Group server : nameServers(lookup.client())) {
                     response.authority.add(server.answer());
                     response.additional.addAll(server.extras());
                 }
             }
-            case Type.NS -> response.groups.addAll(nameServers(asked.client()));
+            case Type.NS -> response.groups.addAll(nameServers(lookup.client()));
             case Type.AXFR, Type.IXFR -> {
                 return new ResponseBuilder(Rcode.NOTIMP, false);
             }
             default -> {
-                return named(asked);
+                return answerName(lookup);
             }
         }
         return response;
     }
 
-    ResponseBuilder missing() {
+    ResponseBuilder nxDomain() {
         var response = new ResponseBuilder(Rcode.NXDOMAIN, true);
         response.authority.add(soa());
         return response;
@@ -81,88 +81,91 @@ record AuthoritativeAnswers(
      * Returns a NODATA response, which means that the name exists but has no records of the
      * requested type.
      */
-    ResponseBuilder empty() {
+    ResponseBuilder noData() {
         var response = new ResponseBuilder();
         response.authority.add(soa());
         return response;
     }
 
-    private ResponseBuilder named(Asked asked) {
-        List<String> labels = DnsNames.labels(asked.name());
-        List<String> before = labels.subList(0, labels.size() - name.labels() + 1);
-        String last = before.isEmpty() ? "" : before.getLast();
+    private ResponseBuilder answerName(Lookup lookup) {
+        List<String> labels = DnsNames.labels(lookup.name());
+        List<String> prefixLabels = labels.subList(0, labels.size() - name.labels() + 1);
+        String last = prefixLabels.isEmpty() ? "" : prefixLabels.getLast();
         if (last.equals(datacenter) || QuestionName.KEYWORDS.contains(last)) {
-            return named(asked, before);
+            return answerName(lookup, prefixLabels);
         }
-        if (!reads.isDatacenter(last)) {
-            if (before.size() > 1
-                    && QuestionName.KEYWORDS.contains(before.get(before.size() - 2))) {
-                reads.checkUnknown(last);
+        if (!catalog.isDatacenter(last)) {
+            if (prefixLabels.size() > 1
+                    && QuestionName.KEYWORDS.contains(prefixLabels.get(prefixLabels.size() - 2))) {
+                catalog.checkUnknown(last);
             }
-            return named(asked, before);
+            return answerName(lookup, prefixLabels);
         }
-        return new AuthoritativeAnswers(config, last, domain, name, reads.in(last), hosts)
-                .named(asked, before);
+        return new AuthoritativeAnswers(
+                        config, last, domain, name, catalog.forDatacenter(last), hostResolver)
+                .answerName(lookup, prefixLabels);
     }
 
-    private ResponseBuilder named(Asked asked, List<String> before) {
-        return switch (QuestionName.of(before, asked.type(), datacenter)) {
-            case QuestionName.OfNode(String node) -> node(asked, node);
-            case QuestionName.OfService(String service, String tag) -> service(asked, service, tag);
-            case QuestionName.OfQuery(String query) -> prepared(asked, query);
-            case QuestionName.OfAddress(String digits) -> address(asked, digits);
-            case QuestionName.Parent() -> empty();
-            case QuestionName.Nothing() -> missing();
+    private ResponseBuilder answerName(Lookup lookup, List<String> prefixLabels) {
+        return switch (QuestionName.of(prefixLabels, lookup.type(), datacenter)) {
+            case QuestionName.OfNode(String node) -> answerNode(lookup, node);
+            case QuestionName.OfService(String service, String tag) ->
+                    answerService(lookup, service, tag);
+            case QuestionName.OfQuery(String query) -> answerPreparedQuery(lookup, query);
+            case QuestionName.OfAddress(String digits) -> answerAddress(lookup, digits);
+            case QuestionName.Parent() -> noData();
+            case QuestionName.Nonexistent() -> nxDomain();
         };
     }
 
-    private ResponseBuilder address(Asked asked, String digits) {
+    private ResponseBuilder answerAddress(Lookup lookup, String digits) {
         byte[] ip = DnsNames.unhex(digits);
         if (ip == null) {
-            return missing();
+            return nxDomain();
         }
         Record record =
-                new RecordTarget(ip, null, null).record(asked.name(), asked.type(), nodeTtl());
+                new RecordTarget(ip, null, null).record(lookup.name(), lookup.type(), nodeTtl());
         if (record == null) {
-            return empty();
+            return noData();
         }
         var response = new ResponseBuilder();
         response.add(record);
         return response;
     }
 
-    private ResponseBuilder node(Asked asked, String nodeName) {
-        Node node = reads.node(nodeName);
+    private ResponseBuilder answerNode(Lookup lookup, String nodeName) {
+        Node node = catalog.node(nodeName);
         if (node == null) {
-            return reads.hasNodeBelow(nodeName) ? empty() : missing();
+            return catalog.hasNodeBelow(nodeName) ? noData() : nxDomain();
         }
         var response = new ResponseBuilder();
-        int type = asked.type();
+        int type = lookup.type();
         if (type == Type.SRV) {
             return response;
         }
         RecordTarget target = RecordTarget.of(node.address(), node.taggedAddresses());
         if (target != null && type != Type.TXT) {
-            Record record = target.record(asked.name(), type, nodeTtl());
+            Record record = target.record(lookup.name(), type, nodeTtl());
             if (record != null) {
                 response.add(record);
-                hosts.apply(target, asked).forEach(response::add);
+                hostResolver.apply(target, lookup).forEach(response::add);
             }
         }
         boolean asAnswer = type == Type.TXT || type == Type.ANY;
         if (asAnswer || config.dns().nodeMetaTxt()) {
-            List<Record> texts = RecordTarget.texts(asked.name(), nodeTtl(), node.meta());
-            texts.forEach(asAnswer ? response::add : response.additional::add);
+            List<Record> txtRecords =
+                    RecordTarget.txtRecords(lookup.name(), nodeTtl(), node.meta());
+            txtRecords.forEach(asAnswer ? response::add : response.additional::add);
         }
         return response;
     }
 
-    private ResponseBuilder service(Asked asked, String service, String tag) {
-        List<DnsInstance> all = reads.instances(service, ofDatacenter());
-        DnsInstance[] chosen = choose(all, tag);
+    private ResponseBuilder answerService(Lookup lookup, String service, String tag) {
+        List<DnsInstance> all = catalog.instances(service, datacenterSuffix());
+        DnsInstance[] chosen = filterInstances(all, tag);
         return chosen.length == 0 && isParent(service, tag, all)
-                ? empty()
-                : instances(asked, chosen, true, reads.ttl(service));
+                ? noData()
+                : answerInstances(lookup, chosen, true, catalog.ttl(service));
     }
 
     /**
@@ -179,27 +182,27 @@ record AuthoritativeAnswers(
     }
 
     /** Answers with the results of a prepared query, preserving their order. */
-    private ResponseBuilder prepared(Asked asked, String query) {
-        DnsPeer client = asked.client();
-        var found = reads.run(query, config.node().name(), client, ofDatacenter());
+    private ResponseBuilder answerPreparedQuery(Lookup lookup, String query) {
+        DnsPeer client = lookup.client();
+        var found = catalog.executeQuery(query, config.node().name(), client, datacenterSuffix());
         DnsInstance[] all = found.instances().toArray(DnsInstance[]::new);
-        return all.length == 0 && (query.startsWith("_") || reads.hasQueryBelow(query))
-                ? empty()
-                : instances(asked, all, false, found.ttl());
+        return all.length == 0 && (query.startsWith("_") || catalog.hasQueryBelow(query))
+                ? noData()
+                : answerInstances(lookup, all, false, found.ttl());
     }
 
-    private ResponseBuilder instances(
-            Asked asked, DnsInstance[] chosen, boolean anyOrder, long ttl) {
+    private ResponseBuilder answerInstances(
+            Lookup lookup, DnsInstance[] chosen, boolean shuffle, long ttl) {
         if (chosen.length == 0) {
-            return missing();
+            return nxDomain();
         }
         var response = new ResponseBuilder();
-        int type = asked.type();
-        int counted = asked.sizeLimit().answers();
+        int type = lookup.type();
+        int answerLimit = lookup.sizeLimit().maxAnswers();
         if (type != Type.SRV && config.dns().addressLimit() > 0) {
-            counted = Math.min(counted, config.dns().addressLimit());
+            answerLimit = Math.min(answerLimit, config.dns().addressLimit());
         }
-        int most = Math.min(counted, asked.sizeLimit().fitting(type));
+        int maxAnswers = Math.min(answerLimit, lookup.sizeLimit().maxFittingAnswers(type));
         // Deduplicate by key, because a Record recomputes its hash from its wire form on every
         // call.
         var seen = new HashSet<Object>();
@@ -207,28 +210,28 @@ record AuthoritativeAnswers(
         for (int i = 0; i < chosen.length; i++) {
             // Shuffle lazily (Fisher-Yates), so that only as many instances are drawn as are
             // needed.
-            int drawn = anyOrder ? i + random.nextInt(chosen.length - i) : i;
+            int drawn = shuffle ? i + random.nextInt(chosen.length - i) : i;
             DnsInstance instance = chosen[drawn];
             chosen[drawn] = chosen[i];
             Record record =
                     type == Type.SRV
-                            ? server(asked.name(), ttl, instance)
-                            : instance.target().record(asked.name(), type, ttl);
+                            ? srvRecord(lookup.name(), ttl, instance)
+                            : instance.target().record(lookup.name(), type, ttl);
             if (record == null || !seen.add(duplicateKey(type, instance))) {
                 continue;
             }
-            if (response.groups.size() == most) {
-                response.more = most == counted;
-                response.overfull = !response.more;
+            if (response.groups.size() == maxAnswers) {
+                response.exceedsAnswerLimit = maxAnswers == answerLimit;
+                response.exceedsSizeLimit = !response.exceedsAnswerLimit;
                 break;
             }
             if (type != Type.SRV) {
                 response.add(record);
-                hosts.apply(instance.target(), asked).forEach(response::add);
+                hostResolver.apply(instance.target(), lookup).forEach(response::add);
             } else if (instance.target().ip() != null) {
                 response.add(record, instance.extras());
             } else {
-                response.add(record, hosts.apply(instance.target(), asked));
+                response.add(record, hostResolver.apply(instance.target(), lookup));
             }
         }
         if (response.groups.isEmpty()) {
@@ -250,7 +253,7 @@ record AuthoritativeAnswers(
         return target.host() == null ? instance : target.host();
     }
 
-    private DnsInstance[] choose(List<DnsInstance> all, String tag) {
+    private DnsInstance[] filterInstances(List<DnsInstance> all, String tag) {
         boolean onlyPassing = config.dns().onlyPassing();
         if (tag.isEmpty() && !onlyPassing) {
             return all.toArray(DnsInstance[]::new);
@@ -261,12 +264,12 @@ record AuthoritativeAnswers(
                 .toArray(DnsInstance[]::new);
     }
 
-    private static Record server(Name name, long ttl, DnsInstance instance) {
+    private static Record srvRecord(Name name, long ttl, DnsInstance instance) {
         return new SRVRecord(
                 name,
                 DClass.IN,
                 ttl,
-                PRIORITY,
+                SRV_PRIORITY,
                 instance.weight(),
                 instance.port(),
                 instance.targetName());
@@ -290,8 +293,8 @@ record AuthoritativeAnswers(
     }
 
     private List<ResponseBuilder.Group> nameServers(DnsPeer client) {
-        List<DnsInstance> servers = reads.instances(SERVERS, ofDatacenter());
-        return Arrays.stream(choose(servers, ""))
+        List<DnsInstance> servers = catalog.instances(SERVER_SERVICE, datacenterSuffix());
+        return Arrays.stream(filterInstances(servers, ""))
                 .filter(server -> server.target().ip() != null)
                 .limit(MAX_NAME_SERVERS)
                 .map(server ->

@@ -50,7 +50,7 @@ final class DnsCatalogCache {
 
     private record Cached(long index, Object value) {}
 
-    private record QueryAnswer(String service, List<ServiceEntry> nodes, PreparedQuery.Dns dns) {}
+    private record QueryResponse(String service, List<ServiceEntry> nodes, PreparedQuery.Dns dns) {}
 
     /**
      * The result of a prepared query.
@@ -61,19 +61,19 @@ final class DnsCatalogCache {
 
     private record Nodes(List<String> names, Map<String, String> byAddress) {}
 
-    private static final Duration LIMIT = Duration.ofSeconds(5);
+    private static final Duration LOCAL_READ_TIMEOUT = Duration.ofSeconds(5);
 
     /**
      * The timeout for reads from another datacenter. It is short, so that a resolver does not wait
      * long for an unreachable datacenter.
      */
-    private static final Duration FAR_LIMIT = Duration.ofSeconds(2);
+    private static final Duration REMOTE_READ_TIMEOUT = Duration.ofSeconds(2);
 
     private final ServerClient serverClient;
     private final AgentConfig.Dns config;
-    private final boolean mayWait;
-    private final boolean isFar;
-    private final AgentCache lastAnswers = new AgentCache();
+    private final boolean mayBlock;
+    private final boolean isRemote;
+    private final AgentCache remoteResponses = new AgentCache();
     private final Map<String, DnsCatalogCache> datacenters = new ConcurrentHashMap<>();
     private final BoundedCache<Key, Cached> cache = new BoundedCache<>(MAX_CACHED_BYTES);
 
@@ -83,7 +83,7 @@ final class DnsCatalogCache {
 
     /** The {@link System#nanoTime} at which the read of {@link #addresses} started. */
     @GuardedBy("this")
-    private long addressesRead = System.nanoTime();
+    private long addressesReadNanos = System.nanoTime();
 
     /**
      * Creates the cache for the local datacenter.
@@ -91,16 +91,16 @@ final class DnsCatalogCache {
      * @param mayBlock whether reads may wait for a server. If false, a read that cannot be served
      *     from memory throws {@link WouldBlockException}.
      */
-    DnsCatalogCache(ServerClient serverClient, AgentConfig.Dns config, boolean mayWait) {
-        this(serverClient, config, mayWait, false);
+    DnsCatalogCache(ServerClient serverClient, AgentConfig.Dns config, boolean mayBlock) {
+        this(serverClient, config, mayBlock, false);
     }
 
     private DnsCatalogCache(
-            ServerClient serverClient, AgentConfig.Dns config, boolean mayWait, boolean isFar) {
+            ServerClient serverClient, AgentConfig.Dns config, boolean mayBlock, boolean isRemote) {
         this.serverClient = serverClient;
         this.config = config;
-        this.mayWait = mayWait;
-        this.isFar = isFar;
+        this.mayBlock = mayBlock;
+        this.isRemote = isRemote;
     }
 
     /** Returns whether a remote datacenter with this name is known. */
@@ -115,7 +115,7 @@ final class DnsCatalogCache {
      *     not yet discovered unreachable datacenters.
      */
     void checkUnknown(String datacenter) {
-        if (!mayWait) {
+        if (!mayBlock) {
             throw WouldBlockException.INSTANCE;
         }
         try {
@@ -127,10 +127,10 @@ final class DnsCatalogCache {
         }
     }
 
-    DnsCatalogCache in(String datacenter) {
+    DnsCatalogCache forDatacenter(String datacenter) {
         return datacenters.computeIfAbsent(
                 datacenter,
-                name -> new DnsCatalogCache(serverClient.in(name), config, mayWait, true));
+                name -> new DnsCatalogCache(serverClient.in(name), config, mayBlock, true));
     }
 
     /**
@@ -155,8 +155,8 @@ final class DnsCatalogCache {
 
     /** Returns the instances of a service that have no critical check. */
     List<DnsInstance> instances(String service, String zone) {
-        ApiResponse reply = ask(HealthEndpoint.SERVICE, service);
-        return parsed(
+        ApiResponse reply = read(HealthEndpoint.SERVICE, service);
+        return getOrParse(
                 new Key(HealthEndpoint.SERVICE, service, zone),
                 reply,
                 () -> {
@@ -184,7 +184,7 @@ final class DnsCatalogCache {
     }
 
     /** Executes a prepared query. An unknown query has an empty result. */
-    QueryResult run(String query, String node, DnsPeer dnsClient, String zone) {
+    QueryResult executeQuery(String query, String node, DnsPeer dnsClient, String zone) {
         Map<String, List<String>> params =
                 Map.of(
                         RpcRoute.AGENT_PARAM,
@@ -193,24 +193,24 @@ final class DnsCatalogCache {
                         List.of(IpAddresses.shortest(dnsClient.address())));
         ApiResponse reply;
         try {
-            reply = ask(QueryEndpoint.EXECUTE, query, params);
+            reply = read(QueryEndpoint.EXECUTE, query, params);
         } catch (ApiException e) {
             if (e.kind() == ApiException.Kind.NOT_FOUND) {
                 return new QueryResult(List.of(), 0);
             }
             throw e;
         }
-        QueryAnswer answer = Json.read(reply.body(), QueryAnswer.class);
+        QueryResponse response = Json.read(reply.body(), QueryResponse.class);
         long ttl =
-                answer.dns().ttl().isEmpty()
-                        ? ttl(answer.service())
-                        : GoDuration.parse(answer.dns().ttl()).toSeconds();
-        return new QueryResult(instances(answer.nodes(), zone, ttl), ttl);
+                response.dns().ttl().isEmpty()
+                        ? ttl(response.service())
+                        : GoDuration.parse(response.dns().ttl()).toSeconds();
+        return new QueryResult(instances(response.nodes(), zone, ttl), ttl);
     }
 
     @Nullable Node node(String name) {
-        ApiResponse reply = ask(CatalogEndpoint.NODE, name);
-        return parsed(
+        ApiResponse reply = read(CatalogEndpoint.NODE, name);
+        return getOrParse(
                 new Key(CatalogEndpoint.NODE, name, ""),
                 reply,
                 () -> {
@@ -228,18 +228,18 @@ final class DnsCatalogCache {
 
     /** Returns whether any prepared query name ends with a dot followed by {@code labels}. */
     boolean hasQueryBelow(String labels) {
-        ApiResponse reply = ask(QueryEndpoint.LIST, "");
+        ApiResponse reply = read(QueryEndpoint.LIST, "");
         var names = new ArrayList<String>();
         Json.tree(reply.body()).forEach(query -> names.add(query.path("Name").asText()));
         return isSuffix(labels, names);
     }
 
     private static boolean isSuffix(String labels, Collection<String> names) {
-        String end = "." + labels;
+        String suffix = "." + labels;
         return names.stream()
                 .anyMatch(name ->
                         name.regionMatches(
-                                true, name.length() - end.length(), end, 0, end.length()));
+                                true, name.length() - suffix.length(), suffix, 0, suffix.length()));
     }
 
     /** Returns the node names by hex-encoded IP address. */
@@ -248,8 +248,8 @@ final class DnsCatalogCache {
     }
 
     private Nodes nodes() {
-        ApiResponse reply = ask(CatalogEndpoint.NODES, "");
-        return parsed(
+        ApiResponse reply = read(CatalogEndpoint.NODES, "");
+        return getOrParse(
                 new Key(CatalogEndpoint.NODES, "", ""),
                 reply,
                 () -> {
@@ -269,11 +269,11 @@ final class DnsCatalogCache {
      * caller that arrived before it started.
      */
     Map<String, String> serviceAddresses() {
-        long asked = System.nanoTime();
+        long requestedNanos = System.nanoTime();
         synchronized (this) {
-            if (addressesRead - asked < 0) {
-                long began = System.nanoTime();
-                ApiResponse nodes = ask(UiEndpoint.NODES, "");
+            if (addressesReadNanos - requestedNanos < 0) {
+                long startNanos = System.nanoTime();
+                ApiResponse nodes = read(UiEndpoint.NODES, "");
                 var names = new HashMap<String, String>();
                 for (JsonNode node : Json.tree(nodes.body())) {
                     for (JsonNode service : node.path("Services")) {
@@ -284,7 +284,7 @@ final class DnsCatalogCache {
                     }
                 }
                 addresses = names;
-                addressesRead = began;
+                addressesReadNanos = startNanos;
             }
             return addresses;
         }
@@ -302,10 +302,11 @@ final class DnsCatalogCache {
      * caches the value. The cast is safe because each route has one value type.
      */
     @SuppressWarnings("unchecked")
-    private <T extends @Nullable Object> T parsed(Key key, ApiResponse reply, Supplier<T> parse) {
-        Cached before = cache.get(key);
-        if (before != null && before.index() == reply.index()) {
-            return (T) before.value();
+    private <T extends @Nullable Object> T getOrParse(
+            Key key, ApiResponse reply, Supplier<T> parse) {
+        Cached cached = cache.get(key);
+        if (cached != null && cached.index() == reply.index()) {
+            return (T) cached.value();
         }
         T value = parse.get();
         // Empty results are not cached, so that queries for nonexistent names cannot fill the
@@ -317,42 +318,44 @@ final class DnsCatalogCache {
         return value;
     }
 
-    private ApiResponse ask(RpcRoute route, String name) {
-        return ask(route, name, Map.of());
+    private ApiResponse read(RpcRoute route, String name) {
+        return read(route, name, Map.of());
     }
 
-    private ApiResponse ask(RpcRoute route, String name, Map<String, List<String>> params) {
+    private ApiResponse read(RpcRoute route, String name, Map<String, List<String>> params) {
         if (!config.allowStale()) {
-            return ask(route, name, params, Consistency.DEFAULT);
+            return read(route, name, params, Consistency.DEFAULT);
         }
-        ApiResponse reply = ask(route, name, params, Consistency.STALE);
-        return isTooOld(reply) ? ask(route, name, params, Consistency.DEFAULT) : reply;
+        ApiResponse reply = read(route, name, params, Consistency.STALE);
+        return isTooOld(reply) ? read(route, name, params, Consistency.DEFAULT) : reply;
     }
 
     private boolean isTooOld(ApiResponse reply) {
         return reply.lastContactMillis() > config.maxStale().toMillis();
     }
 
-    private ApiResponse ask(
+    private ApiResponse read(
             RpcRoute route,
             String name,
             Map<String, List<String>> params,
             Consistency consistency) {
         var request = ServerRequest.of(route, name, params).with(consistency);
-        boolean mayBeCached = isFar && consistency == Consistency.STALE;
-        ApiResponse now = mayBeCached ? lastAnswers.find(request) : serverClient.tryQuery(request);
-        if (now != null && !(mayBeCached && isTooOld(now))) {
-            return now;
+        boolean mayBeCached = isRemote && consistency == Consistency.STALE;
+        ApiResponse immediate =
+                mayBeCached ? remoteResponses.find(request) : serverClient.tryQuery(request);
+        if (immediate != null && !(mayBeCached && isTooOld(immediate))) {
+            return immediate;
         }
-        if (!mayWait) {
+        if (!mayBlock) {
             throw WouldBlockException.INSTANCE;
         }
         try {
-            ApiResponse reply = serverClient.call(request, isFar ? FAR_LIMIT : LIMIT);
+            ApiResponse reply =
+                    serverClient.call(request, isRemote ? REMOTE_READ_TIMEOUT : LOCAL_READ_TIMEOUT);
             // Empty responses are not cached, so that queries for nonexistent names cannot evict
             // useful entries.
             if (mayBeCached && reply.body().length > "[]\n".length()) {
-                lastAnswers.keep(null, serverClient, request, reply);
+                remoteResponses.keep(null, serverClient, request, reply);
             }
             return reply;
         } catch (InterruptedException e) {

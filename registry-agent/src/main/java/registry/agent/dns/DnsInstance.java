@@ -41,9 +41,9 @@ record DnsInstance(
         boolean passing =
                 entry.checks().stream()
                         .allMatch(check -> check.status().equals(HealthCheck.PASSING));
-        boolean own = !entry.service().address().isEmpty();
+        boolean hasServiceAddress = !entry.service().address().isEmpty();
         var tagged = new HashMap<String, String>();
-        if (!own && entry.node().taggedAddresses() != null) {
+        if (!hasServiceAddress && entry.node().taggedAddresses() != null) {
             tagged.putAll(entry.node().taggedAddresses());
         }
         if (entry.service().taggedAddresses() != null) {
@@ -52,19 +52,23 @@ record DnsInstance(
                     .forEach((tag, address) -> tagged.put(tag, address.address()));
         }
         RecordTarget recordTarget =
-                RecordTarget.of(own ? entry.service().address() : entry.node().address(), tagged);
+                RecordTarget.of(
+                        hasServiceAddress ? entry.service().address() : entry.node().address(),
+                        tagged);
         if (recordTarget == null) {
             return null;
         }
         String datacenter = entry.node().datacenter();
-        String there = datacenter.isEmpty() ? zone : datacenter + zone.substring(zone.indexOf('.'));
-        Name nodeName = own ? null : DnsNames.of(entry.node().node(), "node", there);
+        String nodeZone =
+                datacenter.isEmpty() ? zone : datacenter + zone.substring(zone.indexOf('.'));
+        Name nodeName =
+                hasServiceAddress ? null : DnsNames.of(entry.node().node(), "node", nodeZone);
         Name targetName =
                 nodeName != null
                         ? nodeName
                         : recordTarget.ip() == null
                                 ? recordTarget.host()
-                                : DnsNames.of(DnsNames.hex(recordTarget.ip()), "addr", there);
+                                : DnsNames.of(DnsNames.hex(recordTarget.ip()), "addr", nodeZone);
         if (targetName == null) {
             return null;
         }
@@ -73,7 +77,7 @@ record DnsInstance(
             extras.add(RecordTarget.address(targetName, ttl, recordTarget.ip()));
         }
         if (nodeName != null && metaTxt) {
-            extras.addAll(RecordTarget.texts(nodeName, ttl, entry.node().meta()));
+            extras.addAll(RecordTarget.txtRecords(nodeName, ttl, entry.node().meta()));
         }
         Weights weights = entry.service().weights();
         return new DnsInstance(

@@ -17,7 +17,7 @@ import registry.common.net.IpAddresses;
  * sequences.
  */
 final class DnsNames {
-    private static final int MAX_LABEL = 63;
+    private static final int MAX_LABEL_BYTES = 63;
     private static final int HEX_V4 = 8;
     private static final int HEX_V6 = 32;
 
@@ -27,13 +27,13 @@ final class DnsNames {
      * Joins the parts into an absolute name. Returns null if a label is empty or too long, or if
      * the name exceeds 255 bytes. This can happen because node names are not restricted.
      */
-    static @Nullable Name of(String... texts) {
+    static @Nullable Name of(String... parts) {
         var wire = new ByteArrayOutputStream();
-        for (String text : texts) {
-            String whole = text.endsWith(".") ? text.substring(0, text.length() - 1) : text;
-            for (String label : whole.split("\\.", -1)) {
+        for (String part : parts) {
+            String relativeName = part.endsWith(".") ? part.substring(0, part.length() - 1) : part;
+            for (String label : relativeName.split("\\.", -1)) {
                 byte[] bytes = label.getBytes(StandardCharsets.UTF_8);
-                if (bytes.length == 0 || bytes.length > MAX_LABEL) {
+                if (bytes.length == 0 || bytes.length > MAX_LABEL_BYTES) {
                     return null;
                 }
                 wire.write(bytes.length);
@@ -53,10 +53,10 @@ final class DnsNames {
      *
      * @throws IllegalArgumentException if the result is not a valid DNS name
      */
-    static Name ofValid(String... texts) {
-        Name name = of(texts);
+    static Name ofValid(String... parts) {
+        Name name = of(parts);
         if (name == null) {
-            throw new IllegalArgumentException("invalid DNS name: " + String.join(".", texts));
+            throw new IllegalArgumentException("invalid DNS name: " + String.join(".", parts));
         }
         return name;
     }
@@ -65,9 +65,9 @@ final class DnsNames {
     static List<String> labels(Name name) {
         var labels = new ArrayList<String>(name.labels());
         for (int i = 0; i < name.labels() - 1; i++) {
-            byte[] counted = name.getLabel(i);
+            byte[] lengthPrefixed = name.getLabel(i);
             labels.add(
-                    new String(counted, 1, counted.length - 1, StandardCharsets.UTF_8)
+                    new String(lengthPrefixed, 1, lengthPrefixed.length - 1, StandardCharsets.UTF_8)
                             .toLowerCase(Locale.ROOT));
         }
         return labels;
@@ -98,7 +98,7 @@ final class DnsNames {
      * @param length the number of digits in a complete address
      */
     record Reverse(String digits, int length) {
-        boolean isWhole() {
+        boolean isComplete() {
             return digits.length() == length;
         }
 

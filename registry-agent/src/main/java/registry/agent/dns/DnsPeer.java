@@ -13,7 +13,7 @@ record DnsPeer(InetAddress address, InetAddress local) {
      * Returns whether the client is on this host or in a private network. The source address may be
      * spoofed, but the response then still goes only to such a network.
      */
-    boolean isNear() {
+    boolean isPrivate() {
         if (address.isLoopbackAddress()
                 || address.isLinkLocalAddress()
                 || address.isSiteLocalAddress()

@@ -32,12 +32,12 @@ import registry.rpc.ServerClient;
  */
 final class DnsQueryHandler {
     private static final Logger log = LoggerFactory.getLogger(DnsQueryHandler.class);
-    private static final int MAX_CNAMES = 3;
-    private static final int MAX_RECORDS = 9;
+    private static final int MAX_CNAME_DEPTH = 3;
+    private static final int MAX_QUERY_RECORDS = 9;
 
     private final Dns config;
-    private final boolean mayWait;
-    private final DnsCatalogCache reads;
+    private final boolean mayBlock;
+    private final DnsCatalogCache catalog;
     private final Recursors recursors;
     private final List<AuthoritativeAnswers> zones;
     private final Series domainQueries;
@@ -50,12 +50,12 @@ final class DnsQueryHandler {
      *     {@link WouldBlockException} instead.
      */
     DnsQueryHandler(
-            AgentConfig config, ServerClient serverClient, Metrics metrics, boolean mayWait) {
+            AgentConfig config, ServerClient serverClient, Metrics metrics, boolean mayBlock) {
         this.config = config.dns();
-        this.mayWait = mayWait;
+        this.mayBlock = mayBlock;
         domainQueries = metrics.sample("dns.domain_query");
         ptrQueries = metrics.sample("dns.ptr_query");
-        reads = new DnsCatalogCache(serverClient, this.config, mayWait);
+        catalog = new DnsCatalogCache(serverClient, this.config, mayBlock);
         recursors =
                 new Recursors(
                         this.config.recursors(),
@@ -71,8 +71,8 @@ final class DnsQueryHandler {
                                         config.node().datacenter(),
                                         domain,
                                         DnsNames.ofValid(domain),
-                                        reads,
-                                        this::follow))
+                                        catalog,
+                                        this::resolveHost))
                         .toList();
     }
 
@@ -83,7 +83,7 @@ final class DnsQueryHandler {
      * @throws WouldBlockException if this handler must not block and cannot answer from memory
      */
     byte @Nullable [] answer(byte[] packet, boolean tcp, DnsPeer client) {
-        long begin = System.nanoTime();
+        long startNanos = System.nanoTime();
         Message query;
         try {
             query = parse(packet);
@@ -105,13 +105,13 @@ final class DnsQueryHandler {
         try {
             AuthoritativeAnswers zone = zoneOf(question.getName());
             if (zone == null) {
-                return outside(query, question, tcp, sizeLimit, client);
+                return answerOutsideZones(query, question, tcp, sizeLimit, client);
             }
-            var asked =
-                    new AuthoritativeAnswers.Asked(
+            var lookup =
+                    new AuthoritativeAnswers.Lookup(
                             question.getName(), question.getType(), sizeLimit, client, 0);
-            byte[] answer = sizeLimit.encode(query, zone.answer(asked), config);
-            domainQueries.measureSince(begin);
+            byte[] answer = sizeLimit.encode(query, zone.answer(lookup), config);
+            domainQueries.measureSince(startNanos);
             return answer;
         } catch (ApiException e) {
             log.debug(
@@ -133,7 +133,7 @@ final class DnsQueryHandler {
                         + header.getCount(Section.ANSWER)
                         + header.getCount(Section.AUTHORITY)
                         + header.getCount(Section.ADDITIONAL);
-        if (records > MAX_RECORDS) {
+        if (records > MAX_QUERY_RECORDS) {
             throw new IOException("too many records for a query");
         }
         return new Message(packet);
@@ -143,7 +143,7 @@ final class DnsQueryHandler {
      * Returns the SERVFAIL response for a query that caused an unexpected exception, or null if the
      * query cannot be parsed.
      */
-    byte @Nullable [] broken(byte[] packet) {
+    byte @Nullable [] serverFailure(byte[] packet) {
         try {
             var failed = new ResponseBuilder(Rcode.SERVFAIL, false);
             return ResponseTruncator.tcp(Type.A).encode(parse(packet), failed, config);
@@ -156,55 +156,55 @@ final class DnsQueryHandler {
         return zones.stream().filter(zone -> name.subdomain(zone.name())).findFirst().orElse(null);
     }
 
-    private byte[] outside(
+    private byte[] answerOutsideZones(
             Message query,
             Record question,
             boolean tcp,
             ResponseTruncator sizeLimit,
             DnsPeer client) {
         DnsNames.Reverse reverse = DnsNames.reverse(DnsNames.labels(question.getName()));
-        ResponseBuilder own = reverse == null ? null : reverse(question, reverse);
-        if (own != null && !own.groups.isEmpty()) {
-            return sizeLimit.encode(query, own, config);
+        ResponseBuilder localResponse = reverse == null ? null : answerReverse(question, reverse);
+        if (localResponse != null && !localResponse.groups.isEmpty()) {
+            return sizeLimit.encode(query, localResponse, config);
         }
-        if (recursors.any()) {
+        if (recursors.isConfigured()) {
             Message answer = forward(query, tcp, client);
-            if (answer != null && (own == null || answer.getRcode() != Rcode.NXDOMAIN)) {
-                return answer.toWire(sizeLimit.bytes());
+            if (answer != null && (localResponse == null || answer.getRcode() != Rcode.NXDOMAIN)) {
+                return answer.toWire(sizeLimit.maxBytes());
             }
         }
-        if (own == null) {
-            own =
-                    recursors.any()
+        if (localResponse == null) {
+            localResponse =
+                    recursors.isConfigured()
                             ? new ResponseBuilder(Rcode.SERVFAIL, false)
                             : reverse == null
                                     ? new ResponseBuilder(Rcode.REFUSED, false)
-                                    : zones.getFirst().missing();
+                                    : zones.getFirst().nxDomain();
         }
-        return sizeLimit.encode(query, own, config);
+        return sizeLimit.encode(query, localResponse, config);
     }
 
     /**
      * Answers a reverse lookup with the name of a node or service. Returns NODATA for an address
      * prefix or a query type other than PTR and ANY, and null if no address matches.
      */
-    private @Nullable ResponseBuilder reverse(Record question, DnsNames.Reverse reverse) {
-        long begin = System.nanoTime();
-        Name target = target(reads.nodeAddresses(), reverse, "node");
+    private @Nullable ResponseBuilder answerReverse(Record question, DnsNames.Reverse reverse) {
+        long startNanos = System.nanoTime();
+        Name target = findPtrTarget(catalog.nodeAddresses(), reverse, "node");
         if (target == null) {
-            if (!mayWait) {
+            if (!mayBlock) {
                 // Looking up a service address reads all instances, which is slow.
-                throw WouldBlockException.ELSEWHERE;
+                throw WouldBlockException.SLOW_QUERY;
             }
-            target = target(reads.serviceAddresses(), reverse, "service");
+            target = findPtrTarget(catalog.serviceAddresses(), reverse, "service");
         }
-        ptrQueries.measureSince(begin);
+        ptrQueries.measureSince(startNanos);
         if (target == null) {
             return null;
         }
-        boolean asked = question.getType() == Type.PTR || question.getType() == Type.ANY;
-        if (!reverse.isWhole() || !asked) {
-            return zones.getFirst().empty();
+        boolean wantsPtr = question.getType() == Type.PTR || question.getType() == Type.ANY;
+        if (!reverse.isComplete() || !wantsPtr) {
+            return zones.getFirst().noData();
         }
         var response = new ResponseBuilder();
         response.add(
@@ -212,56 +212,58 @@ final class DnsQueryHandler {
         return response;
     }
 
-    private @Nullable Name target(
+    private @Nullable Name findPtrTarget(
             Map<String, String> byAddress, DnsNames.Reverse reverse, String keyword) {
         String name =
-                reverse.isWhole()
+                reverse.isComplete()
                         ? byAddress.get(reverse.digits())
                         : byAddress.keySet().stream()
                                 .filter(reverse::covers)
                                 .findAny()
                                 .map(byAddress::get)
                                 .orElse(null);
-        return name == null ? null : DnsNames.of(name, keyword, zones.getFirst().ofDatacenter());
+        return name == null
+                ? null
+                : DnsNames.of(name, keyword, zones.getFirst().datacenterSuffix());
     }
 
     /**
      * Resolves a target's host name from the catalog or through the recursors. Returns an empty
      * list if the target is an IP address or cannot be resolved.
      */
-    private List<Record> follow(RecordTarget target, AuthoritativeAnswers.Asked asked) {
+    private List<Record> resolveHost(RecordTarget target, AuthoritativeAnswers.Lookup lookup) {
         Name host = target.host();
-        if (host == null || asked.depth() >= MAX_CNAMES || asked.type() == Type.CNAME) {
+        if (host == null || lookup.depth() >= MAX_CNAME_DEPTH || lookup.type() == Type.CNAME) {
             return List.of();
         }
         int type =
-                switch (asked.type()) {
+                switch (lookup.type()) {
                     case Type.ANY, Type.TXT, Type.SRV -> Type.A;
-                    default -> asked.type();
+                    default -> lookup.type();
                 };
         AuthoritativeAnswers zone = zoneOf(host);
         if (zone != null) {
             var next =
-                    new AuthoritativeAnswers.Asked(
+                    new AuthoritativeAnswers.Lookup(
                             host,
                             type,
                             ResponseTruncator.tcp(type),
-                            asked.client(),
-                            asked.depth() + 1);
+                            lookup.client(),
+                            lookup.depth() + 1);
             return zone.answer(next).groups.stream().map(ResponseBuilder.Group::answer).toList();
         }
-        if (!recursors.any()) {
+        if (!recursors.isConfigured()) {
             return List.of();
         }
         Message query = Message.newQuery(Record.newRecord(host, type, DClass.IN));
-        Message answer = forward(query, false, asked.client());
+        Message answer = forward(query, false, lookup.client());
         return answer == null ? List.of() : answer.getSection(Section.ANSWER);
     }
 
     private @Nullable Message forward(Message query, boolean tcp, DnsPeer client) {
-        if (!mayWait) {
-            throw WouldBlockException.ELSEWHERE;
+        if (!mayBlock) {
+            throw WouldBlockException.SLOW_QUERY;
         }
-        return recursors.ask(query, tcp, client.address());
+        return recursors.resolve(query, tcp, client.address());
     }
 }

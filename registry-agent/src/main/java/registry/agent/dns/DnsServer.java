@@ -36,45 +36,45 @@ import registry.rpc.ServerClient;
  */
 public final class DnsServer implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(DnsServer.class);
-    static final int MOST_WAITING = 1024;
-    private static final int MOST_CONNECTIONS = 256;
+    static final int MAX_BLOCKED_QUERIES = 1024;
+    private static final int MAX_CONNECTIONS = 256;
 
-    private static final int IDLE_MILLIS = 10_000;
+    private static final int IDLE_TIMEOUT_MILLIS = 10_000;
     private static final int BACKLOG = 128;
 
     private final AgentConfig config;
-    private final DnsQueryHandler responder;
-    private final DnsQueryHandler inMemory;
+    private final DnsQueryHandler blockingHandler;
+    private final DnsQueryHandler nonBlockingHandler;
     private final ExecutorService virtualThreads = Executors.newVirtualThreadPerTaskExecutor();
-    private final Semaphore waiting = new Semaphore(MOST_WAITING);
+    private final Semaphore catalogQuerySlots = new Semaphore(MAX_BLOCKED_QUERIES);
 
     /**
      * A separate limit for recursive and reverse lookups, so that an unresponsive recursor cannot
      * block catalog queries.
      */
-    private final Semaphore waitingElsewhere = new Semaphore(MOST_WAITING);
+    private final Semaphore slowQuerySlots = new Semaphore(MAX_BLOCKED_QUERIES);
 
     private final ConnectionLimiter<Socket> connections =
             new ConnectionLimiter<>(
-                    Math.min(MOST_CONNECTIONS, FileDescriptorLimit.share(1)),
+                    Math.min(MAX_CONNECTIONS, FileDescriptorLimit.share(1)),
                     Integer.MAX_VALUE,
-                    DnsServer::end);
+                    DnsServer::closeQuietly);
 
     /**
      * The limit on TCP queries that are answered from memory concurrently, which leaves half of the
      * CPUs for other work.
      */
-    private final Semaphore answering =
+    private final Semaphore cpuPermits =
             new Semaphore(Math.max(1, Runtime.getRuntime().availableProcessors() / 2), true);
 
     private final List<AutoCloseable> listeners = new ArrayList<>();
-    private final Set<Socket> open = ConcurrentHashMap.newKeySet();
+    private final Set<Socket> openSockets = ConcurrentHashMap.newKeySet();
     private volatile boolean closed;
 
     public DnsServer(AgentConfig config, ServerClient serverClient, Metrics metrics) {
         this.config = config;
-        this.responder = new DnsQueryHandler(config, serverClient, metrics, true);
-        this.inMemory = new DnsQueryHandler(config, serverClient, metrics, false);
+        this.blockingHandler = new DnsQueryHandler(config, serverClient, metrics, true);
+        this.nonBlockingHandler = new DnsQueryHandler(config, serverClient, metrics, false);
     }
 
     /**
@@ -87,40 +87,46 @@ public final class DnsServer implements AutoCloseable {
             return;
         }
         for (String address : config.dns().addresses()) {
-            var at = new InetSocketAddress(InetAddress.ofLiteral(address), config.ports().dns());
-            listen(at);
+            var bindAddress =
+                    new InetSocketAddress(InetAddress.ofLiteral(address), config.ports().dns());
+            listen(bindAddress);
         }
     }
 
-    private void listen(InetSocketAddress at) throws IOException {
+    private void listen(InetSocketAddress bindAddress) throws IOException {
         UdpSockets datagrams;
         try {
-            datagrams = new UdpSockets(at);
+            datagrams = new UdpSockets(bindAddress);
             listeners.add(datagrams);
         } catch (IOException e) {
-            throw fault("udp", at, e);
+            throw listenError("udp", bindAddress, e);
         }
-        var streams = new ServerSocket();
-        listeners.add(streams);
+        var serverSocket = new ServerSocket();
+        listeners.add(serverSocket);
         try {
-            streams.setReuseAddress(true);
-            streams.bind(at, BACKLOG);
+            serverSocket.setReuseAddress(true);
+            serverSocket.bind(bindAddress, BACKLOG);
         } catch (IOException e) {
-            throw fault("tcp", at, e);
+            throw listenError("tcp", bindAddress, e);
         }
         Thread.ofPlatform().daemon().name("dns").start(() -> receive(datagrams));
-        virtualThreads.execute(() -> accept(streams));
+        virtualThreads.execute(() -> accept(serverSocket));
     }
 
-    private static IOException fault(String protocol, InetSocketAddress at, IOException e) {
+    private static IOException listenError(
+            String protocol, InetSocketAddress bindAddress, IOException e) {
         return new ListenException(
-                "ports.dns", protocol, at.getAddress().getHostAddress(), at.getPort(), e);
+                "ports.dns",
+                protocol,
+                bindAddress.getAddress().getHostAddress(),
+                bindAddress.getPort(),
+                e);
     }
 
     private void receive(UdpSockets sockets) {
         while (!closed) {
             try {
-                sockets.receive(question -> answer(question, inMemory));
+                sockets.receive(question -> answer(question, nonBlockingHandler));
             } catch (IOException | ClosedSelectorException e) {
                 if (!closed) {
                     log.debug("failed to receive DNS query over UDP: error=\"{}\"", e.toString());
@@ -129,26 +135,27 @@ public final class DnsServer implements AutoCloseable {
         }
     }
 
-    private void answer(UdpSockets.Datagram question, DnsQueryHandler by) {
+    private void answer(UdpSockets.Datagram question, DnsQueryHandler handler) {
         var dnsClient = new DnsPeer(question.client().getAddress(), question.local());
         byte[] answer;
         try {
-            answer = by.answer(question.packet(), false, dnsClient);
+            answer = handler.answer(question.packet(), false, dnsClient);
         } catch (WouldBlockException e) {
-            Semaphore places = e == WouldBlockException.ELSEWHERE ? waitingElsewhere : waiting;
-            if (places.tryAcquire()) {
+            Semaphore slots =
+                    e == WouldBlockException.SLOW_QUERY ? slowQuerySlots : catalogQuerySlots;
+            if (slots.tryAcquire()) {
                 virtualThreads.execute(() -> {
                     try {
-                        answer(question, responder);
+                        answer(question, blockingHandler);
                     } finally {
-                        places.release();
+                        slots.release();
                     }
                 });
             }
             return;
         } catch (RuntimeException e) {
             log.error("failed to answer DNS query", e);
-            answer = by.broken(question.packet());
+            answer = handler.serverFailure(question.packet());
         }
         if (answer != null) {
             try {
@@ -159,11 +166,11 @@ public final class DnsServer implements AutoCloseable {
         }
     }
 
-    private void accept(ServerSocket streams) {
+    private void accept(ServerSocket serverSocket) {
         while (!closed) {
             try {
-                Socket socket = streams.accept();
-                open.add(socket);
+                Socket socket = serverSocket.accept();
+                openSockets.add(socket);
                 connections.take(socket.getInetAddress(), socket);
                 virtualThreads.execute(() -> serveConnection(socket));
             } catch (IOException e) {
@@ -177,7 +184,7 @@ public final class DnsServer implements AutoCloseable {
 
     private void serveConnection(Socket socket) {
         try (socket) {
-            socket.setSoTimeout(IDLE_MILLIS);
+            socket.setSoTimeout(IDLE_TIMEOUT_MILLIS);
             socket.setTcpNoDelay(true);
             var in = new DataInputStream(socket.getInputStream());
             OutputStream out = socket.getOutputStream();
@@ -202,13 +209,13 @@ public final class DnsServer implements AutoCloseable {
         } catch (RuntimeException e) {
             log.error("failed to answer DNS query", e);
         } finally {
-            open.remove(socket);
+            openSockets.remove(socket);
             connections.leave(socket.getInetAddress(), socket);
         }
     }
 
     /** Closes a socket, which aborts any operation in progress, and ignores errors. */
-    static void end(Socket socket) {
+    static void closeQuietly(Socket socket) {
         try {
             socket.close();
         } catch (IOException e) {
@@ -217,15 +224,15 @@ public final class DnsServer implements AutoCloseable {
     }
 
     private byte @Nullable [] answer(byte[] packet, DnsPeer client) throws InterruptedException {
-        answering.acquire();
+        cpuPermits.acquire();
         try {
-            return inMemory.answer(packet, true, client);
+            return nonBlockingHandler.answer(packet, true, client);
         } catch (WouldBlockException e) {
             // Release the permit before blocking, so that other queries can proceed.
         } finally {
-            answering.release();
+            cpuPermits.release();
         }
-        return responder.answer(packet, true, client);
+        return blockingHandler.answer(packet, true, client);
     }
 
     @Override
@@ -234,7 +241,7 @@ public final class DnsServer implements AutoCloseable {
         for (AutoCloseable listener : listeners) {
             listener.close();
         }
-        for (Socket socket : open) {
+        for (Socket socket : openSockets) {
             socket.close();
         }
         virtualThreads.shutdownNow();

@@ -30,16 +30,16 @@ sealed interface QuestionName {
     record Parent() implements QuestionName {}
 
     /** A name that cannot exist. */
-    record Nothing() implements QuestionName {}
+    record Nonexistent() implements QuestionName {}
 
     Parent PARENT = new Parent();
-    Nothing NOTHING = new Nothing();
+    Nonexistent NONEXISTENT = new Nonexistent();
 
     /**
      * The keywords that have names below them. The others require a service mesh, which is not
      * supported.
      */
-    Set<String> PARENTS = Set.of("node", "service", "query", "addr");
+    Set<String> SUPPORTED_KEYWORDS = Set.of("node", "service", "query", "addr");
 
     /**
      * The labels that select the type of lookup. Only a datacenter may appear between a keyword and
@@ -60,21 +60,21 @@ sealed interface QuestionName {
             keyword--;
         }
         if (keyword < 0) {
-            return shortened(labels, type, datacenter);
+            return parseWithoutKeyword(labels, type, datacenter);
         }
-        if (!isHere(labels.subList(keyword + 1, labels.size()), datacenter)) {
-            return NOTHING;
+        if (!matchesDatacenter(labels.subList(keyword + 1, labels.size()), datacenter)) {
+            return NONEXISTENT;
         }
         List<String> subject = labels.subList(0, keyword);
         if (subject.isEmpty()) {
-            return PARENTS.contains(labels.get(keyword)) ? PARENT : NOTHING;
+            return SUPPORTED_KEYWORDS.contains(labels.get(keyword)) ? PARENT : NONEXISTENT;
         }
         return switch (labels.get(keyword)) {
             case "node" -> new OfNode(String.join(".", subject));
             case "service" -> service(subject);
             case "query" -> query(subject);
-            case "addr" -> subject.size() == 1 ? new OfAddress(subject.getFirst()) : NOTHING;
-            default -> NOTHING;
+            case "addr" -> subject.size() == 1 ? new OfAddress(subject.getFirst()) : NONEXISTENT;
+            default -> NONEXISTENT;
         };
     }
 
@@ -82,19 +82,20 @@ sealed interface QuestionName {
      * Parses a name without a keyword: the domain itself, a datacenter, or the short form {@code
      * _service._tag} for SRV queries.
      */
-    private static QuestionName shortened(List<String> labels, int type, String datacenter) {
+    private static QuestionName parseWithoutKeyword(
+            List<String> labels, int type, String datacenter) {
         int subject = 0;
         while (subject < labels.size() && labels.get(subject).startsWith("_")) {
             subject++;
         }
-        if (subject > 2 || !isHere(labels.subList(subject, labels.size()), datacenter)) {
-            return NOTHING;
+        if (subject > 2 || !matchesDatacenter(labels.subList(subject, labels.size()), datacenter)) {
+            return NONEXISTENT;
         }
         return subject == 2 && type == Type.SRV ? service(labels.subList(0, 2)) : PARENT;
     }
 
-    private static boolean isHere(List<String> behind, String datacenter) {
-        return behind.isEmpty() || (behind.size() == 1 && behind.getFirst().equals(datacenter));
+    private static boolean matchesDatacenter(List<String> suffix, String datacenter) {
+        return suffix.isEmpty() || (suffix.size() == 1 && suffix.getFirst().equals(datacenter));
     }
 
     private static QuestionName service(List<String> subject) {

@@ -24,9 +24,9 @@ import org.xbill.DNS.Type;
  */
 @SuppressWarnings("ArrayRecordComponent") // Instances are never compared.
 record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Name host) {
-    private static final int V4 = 4;
-    private static final int MAX_TEXT = 255;
-    private static final String VALUE_ONLY = "rfc1035-";
+    private static final int IPV4_BYTES = 4;
+    private static final int MAX_TXT_STRING_BYTES = 255;
+    private static final String VALUE_ONLY_PREFIX = "rfc1035-";
 
     /**
      * Converts a registered address, or returns null if it is neither an IP address nor a valid
@@ -38,9 +38,11 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
     static @Nullable RecordTarget of(String address, @Nullable Map<String, String> tagged) {
         byte[] ip = DnsNames.address(address);
         if (ip != null) {
-            String family = ip.length == V4 ? "_ipv6" : "_ipv4";
-            Map<String, String> more = tagged == null ? Map.of() : tagged;
-            String other = more.getOrDefault("lan" + family, more.getOrDefault("wan" + family, ""));
+            String family = ip.length == IPV4_BYTES ? "_ipv6" : "_ipv4";
+            Map<String, String> taggedAddresses = tagged == null ? Map.of() : tagged;
+            String other =
+                    taggedAddresses.getOrDefault(
+                            "lan" + family, taggedAddresses.getOrDefault("wan" + family, ""));
             return new RecordTarget(ip, DnsNames.address(other), null);
         }
         Name host = DnsNames.of(address);
@@ -49,7 +51,7 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
 
     /** Returns the address for a query type, or null if there is none. */
     byte @Nullable [] ip(int type) {
-        boolean v4 = ip != null && ip.length == V4;
+        boolean v4 = ip != null && ip.length == IPV4_BYTES;
         return switch (type) {
             case Type.A -> v4 ? ip : other;
             case Type.AAAA -> v4 ? other : ip;
@@ -66,44 +68,44 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
         if (ip == null) {
             return host == null ? null : new CNAMERecord(name, DClass.IN, ttl, host);
         }
-        byte[] asked = ip(type);
-        return asked == null ? null : address(name, ttl, asked);
+        byte[] matchingIp = ip(type);
+        return matchingIp == null ? null : address(name, ttl, matchingIp);
     }
 
     static Record address(Name name, long ttl, byte[] ip) {
-        return ip.length == V4
+        return ip.length == IPV4_BYTES
                 ? new ARecord(name, DClass.IN, ttl, ip)
                 : new AAAARecord(name, DClass.IN, ttl, ip);
     }
 
     /** Encodes node metadata as TXT records in the {@code key=value} format of RFC 1464. */
-    static List<Record> texts(Name name, long ttl, @Nullable SortedMap<String, String> meta) {
+    static List<Record> txtRecords(Name name, long ttl, @Nullable SortedMap<String, String> meta) {
         if (meta == null) {
             return List.of();
         }
         var records = new ArrayList<Record>();
         meta.forEach((key, value) -> {
-            String text = key.startsWith(VALUE_ONLY) ? value : attribute(key) + "=" + value;
-            records.add(Record.newRecord(name, Type.TXT, DClass.IN, ttl, strings(text)));
+            String text = key.startsWith(VALUE_ONLY_PREFIX) ? value : escapeKey(key) + "=" + value;
+            records.add(Record.newRecord(name, Type.TXT, DClass.IN, ttl, encodeTxtStrings(text)));
         });
         return records;
     }
 
-    private static String attribute(String key) {
+    private static String escapeKey(String key) {
         return key.replace("`", "``").replace("=", "`=");
     }
 
     /** Splits text into length-prefixed strings of at most 255 bytes. */
-    private static byte[] strings(String text) {
+    private static byte[] encodeTxtStrings(String text) {
         byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
         var data = new ByteArrayOutputStream();
-        int at = 0;
+        int offset = 0;
         do {
-            int length = Math.min(MAX_TEXT, bytes.length - at);
+            int length = Math.min(MAX_TXT_STRING_BYTES, bytes.length - offset);
             data.write(length);
-            data.write(bytes, at, length);
-            at += length;
-        } while (at < bytes.length);
+            data.write(bytes, offset, length);
+            offset += length;
+        } while (offset < bytes.length);
         return data.toByteArray();
     }
 }

@@ -43,18 +43,19 @@ final class Recursors {
      * The maximum number of pending queries, so that an unresponsive recursor cannot exhaust the
      * resources that catalog queries need.
      */
-    private static final int MOST = Math.min(512, FileDescriptorLimit.share(1));
+    private static final int MAX_PENDING_QUERIES = Math.min(512, FileDescriptorLimit.share(1));
 
     /** The maximum size of a UDP response without EDNS. */
-    private static final int SHORT_ANSWER = 512;
+    private static final int DEFAULT_UDP_BYTES = 512;
 
     private final List<InetSocketAddress> addresses;
-    private final boolean anyOrder;
+    private final boolean randomOrder;
     private final Duration timeout;
     private final Map<Question, CompletableFuture<@Nullable Message>> pending =
             new ConcurrentHashMap<>();
     private final ConnectionLimiter<CompletableFuture<@Nullable Message>> limit =
-            new ConnectionLimiter<>(MOST, Integer.MAX_VALUE, waiting -> waiting.complete(null));
+            new ConnectionLimiter<>(
+                    MAX_PENDING_QUERIES, Integer.MAX_VALUE, waiting -> waiting.complete(null));
 
     /** A holder that defers loading the security providers until the first query is forwarded. */
     private static final class Holder {
@@ -75,13 +76,13 @@ final class Recursors {
         }
     }
 
-    Recursors(List<InetSocketAddress> addresses, boolean anyOrder, Duration timeout) {
+    Recursors(List<InetSocketAddress> addresses, boolean randomOrder, Duration timeout) {
         this.addresses = addresses;
-        this.anyOrder = anyOrder;
+        this.randomOrder = randomOrder;
         this.timeout = timeout;
     }
 
-    boolean any() {
+    boolean isConfigured() {
         return !addresses.isEmpty();
     }
 
@@ -93,36 +94,37 @@ final class Recursors {
      * forwarding loops: a recursor that sends a query back to this agent receives it only once, and
      * the next recursor is tried after the timeout.
      */
-    @Nullable Message ask(Message query, boolean tcp, InetAddress client) {
+    @Nullable Message resolve(Message query, boolean tcp, InetAddress client) {
         var question = Question.of(query, tcp);
-        var own = new CompletableFuture<@Nullable Message>();
-        CompletableFuture<@Nullable Message> first = pending.putIfAbsent(question, own);
-        CompletableFuture<@Nullable Message> answer = first == null ? own : first.copy();
+        var ownResult = new CompletableFuture<@Nullable Message>();
+        CompletableFuture<@Nullable Message> existing = pending.putIfAbsent(question, ownResult);
+        CompletableFuture<@Nullable Message> answer =
+                existing == null ? ownResult : existing.copy();
         answer.completeOnTimeout(
                 null, timeout.toMillis() * addresses.size() + 100, TimeUnit.MILLISECONDS);
         limit.take(client, answer);
         try {
-            if (first == null) {
-                own.complete(askInTurn(query, tcp, own));
+            if (existing == null) {
+                ownResult.complete(queryInOrder(query, tcp, ownResult));
             }
-            return addressed(answer.join(), query);
+            return copyForQuery(answer.join(), query);
         } finally {
-            pending.remove(question, own);
-            own.complete(null);
+            pending.remove(question, ownResult);
+            ownResult.complete(null);
             limit.leave(client, answer);
         }
     }
 
-    private static @Nullable Message addressed(@Nullable Message answer, Message query) {
+    private static @Nullable Message copyForQuery(@Nullable Message answer, Message query) {
         if (answer == null) {
             return null;
         }
-        Message own = answer.clone();
-        own.getHeader().setID(query.getHeader().getID());
-        own.getHeader().setFlag(Flags.RA);
-        own.removeAllRecords(Section.QUESTION);
-        own.addRecord(query.getQuestion(), Section.QUESTION);
-        return own;
+        Message copy = answer.clone();
+        copy.getHeader().setID(query.getHeader().getID());
+        copy.getHeader().setFlag(Flags.RA);
+        copy.removeAllRecords(Section.QUESTION);
+        copy.addRecord(query.getQuestion(), Section.QUESTION);
+        return copy;
     }
 
     /**
@@ -130,22 +132,26 @@ final class Recursors {
      *
      * @param answer a future that completes when the response is no longer needed
      */
-    private @Nullable Message askInTurn(Message query, boolean tcp, CompletableFuture<?> answer) {
-        var inTurn = new ArrayList<>(addresses);
-        if (anyOrder) {
-            Collections.shuffle(inTurn, Holder.RANDOM);
+    private @Nullable Message queryInOrder(
+            Message query, boolean tcp, CompletableFuture<?> answer) {
+        var ordered = new ArrayList<>(addresses);
+        if (randomOrder) {
+            Collections.shuffle(ordered, Holder.RANDOM);
         }
-        for (InetSocketAddress address : inTurn) {
-            Message good = answer.isDone() ? null : ask(address, query, tcp, answer);
-            if (good != null) {
-                return good;
+        for (InetSocketAddress address : ordered) {
+            Message response = answer.isDone() ? null : queryRecursor(address, query, tcp, answer);
+            if (response != null) {
+                return response;
             }
         }
         return null;
     }
 
-    private @Nullable Message ask(
-            InetSocketAddress address, Message query, boolean tcp, CompletableFuture<?> wanted) {
+    private @Nullable Message queryRecursor(
+            InetSocketAddress address,
+            Message query,
+            boolean tcp,
+            CompletableFuture<?> cancellation) {
         Message forwarded = query.clone();
         // An attacker who can predict the ID can forge the response (RFC 5452, section 9.2).
         int id = Holder.RANDOM.nextInt(1 << 16);
@@ -154,8 +160,8 @@ final class Recursors {
             Message answer =
                     new Message(
                             tcp
-                                    ? overTcp(address, forwarded.toWire(), wanted)
-                                    : overUdp(address, forwarded, wanted));
+                                    ? exchangeTcp(address, forwarded.toWire(), cancellation)
+                                    : exchangeUdp(address, forwarded, cancellation));
             int rcode = answer.getRcode();
             if (answer.getHeader().getID() == id
                     && query.getQuestion().equals(answer.getQuestion())
@@ -173,26 +179,28 @@ final class Recursors {
         return null;
     }
 
-    private byte[] overUdp(InetSocketAddress to, Message query, CompletableFuture<?> wanted)
+    private byte[] exchangeUdp(
+            InetSocketAddress to, Message query, CompletableFuture<?> cancellation)
             throws IOException {
         byte[] question = query.toWire();
         OPTRecord opt = query.getOPT();
-        int most = Math.max(SHORT_ANSWER, opt == null ? 0 : opt.getPayloadSize());
+        int maxBytes = Math.max(DEFAULT_UDP_BYTES, opt == null ? 0 : opt.getPayloadSize());
         try (var socket = new DatagramSocket()) {
-            wanted.thenRun(socket::close);
+            cancellation.thenRun(socket::close);
             socket.setSoTimeout((int) timeout.toMillis());
             socket.connect(to);
             socket.send(new DatagramPacket(question, question.length));
-            var answer = new DatagramPacket(new byte[most], most);
+            var answer = new DatagramPacket(new byte[maxBytes], maxBytes);
             socket.receive(answer);
             return Arrays.copyOf(answer.getData(), answer.getLength());
         }
     }
 
-    private byte[] overTcp(InetSocketAddress to, byte[] question, CompletableFuture<?> wanted)
+    private byte[] exchangeTcp(
+            InetSocketAddress to, byte[] question, CompletableFuture<?> cancellation)
             throws IOException {
         try (var socket = new Socket()) {
-            wanted.thenRun(() -> DnsServer.end(socket));
+            cancellation.thenRun(() -> DnsServer.closeQuietly(socket));
             socket.connect(to, (int) timeout.toMillis());
             socket.setSoTimeout((int) timeout.toMillis());
             socket.getOutputStream()

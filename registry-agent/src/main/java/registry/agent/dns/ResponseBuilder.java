@@ -22,10 +22,10 @@ final class ResponseBuilder {
     final boolean authoritative;
 
     /** Whether answers were omitted because of the limit on their number. */
-    boolean more;
+    boolean exceedsAnswerLimit;
 
     /** Whether answers were omitted because they could not fit in the message. */
-    boolean overfull;
+    boolean exceedsSizeLimit;
 
     ResponseBuilder() {
         this(Rcode.NOERROR, true);

@@ -28,33 +28,34 @@ import registry.agent.config.AgentConfig;
  *     flag, which makes the client retry over TCP. Otherwise the flag depends on {@code
  *     enable_truncate}.
  */
-record ResponseTruncator(int bytes, int answers, boolean marksCut) {
-    private static final int MAX_TCP = 65_535;
-    private static final int TCP_ANSWERS = 4096;
-    private static final int TCP_SRV = 1024;
-    private static final int UDP = 512;
-    private static final int UDP_ANSWERS = 8;
+record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
+    private static final int MAX_TCP_BYTES = 65_535;
+    private static final int MAX_TCP_ANSWERS = 4096;
+    private static final int MAX_TCP_SRV_ANSWERS = 1024;
+    private static final int DEFAULT_UDP_BYTES = 512;
+    private static final int MAX_UDP_ANSWERS = 8;
 
     /** The largest UDP payload over IPv4. */
-    private static final int MAX_UDP = 65_507;
+    private static final int MAX_UDP_BYTES = 65_507;
 
     /**
      * The size limit for clients on public networks, which avoids IP fragmentation on common paths.
      */
-    private static final int EDNS = 1232;
+    private static final int MAX_PUBLIC_UDP_BYTES = 1232;
 
     /**
      * The maximum ratio of response size to query size for clients on public networks, which limits
      * DNS amplification attacks.
      */
-    private static final int AMPLIFICATION = 10;
+    private static final int MAX_AMPLIFICATION = 10;
 
-    private static final int HEADER = 12;
-    private static final int ADDRESS = 16;
-    private static final int SERVER = 20;
+    private static final int HEADER_BYTES = 12;
+    private static final int MIN_ADDRESS_RECORD_BYTES = 16;
+    private static final int MIN_SRV_RECORD_BYTES = 20;
 
     static ResponseTruncator tcp(int type) {
-        return new ResponseTruncator(MAX_TCP, type == Type.SRV ? TCP_SRV : TCP_ANSWERS, false);
+        return new ResponseTruncator(
+                MAX_TCP_BYTES, type == Type.SRV ? MAX_TCP_SRV_ANSWERS : MAX_TCP_ANSWERS, false);
     }
 
     /**
@@ -62,42 +63,51 @@ record ResponseTruncator(int bytes, int answers, boolean marksCut) {
      * it accepts.
      */
     static ResponseTruncator udp(
-            Message query, int question, DnsPeer client, AgentConfig.Dns config) {
+            Message query, int queryBytes, DnsPeer client, AgentConfig.Dns config) {
         OPTRecord opt = query.getOPT();
-        int takes = opt == null ? UDP : Math.clamp(opt.getPayloadSize(), UDP, MAX_UDP);
-        int most =
-                client.isNear()
-                        ? takes
+        int clientMaxBytes =
+                opt == null
+                        ? DEFAULT_UDP_BYTES
+                        : Math.clamp(opt.getPayloadSize(), DEFAULT_UDP_BYTES, MAX_UDP_BYTES);
+        int allowedBytes =
+                client.isPrivate()
+                        ? clientMaxBytes
                         : Math.min(
-                                Math.min(takes, EDNS), Math.max(question, HEADER) * AMPLIFICATION);
-        int answers = opt == null ? Math.min(config.udpAnswerLimit(), UDP_ANSWERS) : TCP_ANSWERS;
-        return new ResponseTruncator(most, answers, opt != null || most < takes);
+                                Math.min(clientMaxBytes, MAX_PUBLIC_UDP_BYTES),
+                                Math.max(queryBytes, HEADER_BYTES) * MAX_AMPLIFICATION);
+        int maxAnswers =
+                opt == null ? Math.min(config.udpAnswerLimit(), MAX_UDP_ANSWERS) : MAX_TCP_ANSWERS;
+        return new ResponseTruncator(
+                allowedBytes, maxAnswers, opt != null || allowedBytes < clientMaxBytes);
     }
 
     /** Returns an upper bound for the number of answers of a type that fit in the message. */
-    int fitting(int type) {
-        return Math.max(1, (bytes - HEADER) / (type == Type.SRV ? SERVER : ADDRESS));
+    int maxFittingAnswers(int type) {
+        return Math.max(
+                1,
+                (maxBytes - HEADER_BYTES)
+                        / (type == Type.SRV ? MIN_SRV_RECORD_BYTES : MIN_ADDRESS_RECORD_BYTES));
     }
 
     /** Encodes a response, dropping answers from the end until it fits. */
     byte[] encode(Message query, ResponseBuilder response, AgentConfig.Dns config) {
         int keep = response.groups.size();
-        boolean cut = response.overfull;
+        boolean droppedAnswers = response.exceedsSizeLimit;
         while (true) {
             boolean truncated =
-                    cut
-                            ? marksCut || config.enableTruncate()
-                            : response.more && config.enableTruncate();
+                    droppedAnswers
+                            ? alwaysSetsTc || config.enableTruncate()
+                            : response.exceedsAnswerLimit && config.enableTruncate();
             byte[] wire = wire(message(query, response, keep, truncated, config), config);
-            if (wire.length <= bytes) {
+            if (wire.length <= maxBytes) {
                 return wire;
             }
             if (keep == 0) {
                 var bare = new ResponseBuilder(response.rcode, response.authoritative);
                 return wire(message(query, bare, 0, true, config), config);
             }
-            keep = Math.min(keep - 1, keep * bytes / wire.length);
-            cut = true;
+            keep = Math.min(keep - 1, keep * maxBytes / wire.length);
+            droppedAnswers = true;
         }
     }
 
@@ -107,8 +117,8 @@ record ResponseTruncator(int bytes, int answers, boolean marksCut) {
             int keep,
             boolean truncated,
             AgentConfig.Dns config) {
-        Header asked = query.getHeader();
-        var message = new Message(asked.getID());
+        Header queryHeader = query.getHeader();
+        var message = new Message(queryHeader.getID());
         Header header = message.getHeader();
         header.setOpcode(Opcode.QUERY);
         header.setFlag(Flags.QR);
@@ -116,11 +126,11 @@ record ResponseTruncator(int bytes, int answers, boolean marksCut) {
             header.setFlag(Flags.AA);
         }
         // Caching resolvers such as dnsmasq do not cache a response without the RA flag.
-        boolean kept = response.authoritative && !truncated && isForCaches(response);
-        if (kept || !config.recursors().isEmpty()) {
+        boolean cacheable = response.authoritative && !truncated && isCacheable(response);
+        if (cacheable || !config.recursors().isEmpty()) {
             header.setFlag(Flags.RA);
         }
-        if (asked.getFlag(Flags.RD)) {
+        if (queryHeader.getFlag(Flags.RD)) {
             header.setFlag(Flags.RD);
         }
         if (truncated) {
@@ -147,15 +157,16 @@ record ResponseTruncator(int bytes, int answers, boolean marksCut) {
      * Returns whether all answers have a positive TTL and every CNAME target is resolved within the
      * response. A response without answers is evaluated by its authority records.
      */
-    private static boolean isForCaches(ResponseBuilder response) {
-        List<Record> answers = response.groups.stream().map(ResponseBuilder.Group::answer).toList();
-        List<Record> records = answers.isEmpty() ? response.authority : answers;
+    private static boolean isCacheable(ResponseBuilder response) {
+        List<Record> maxAnswers =
+                response.groups.stream().map(ResponseBuilder.Group::answer).toList();
+        List<Record> records = maxAnswers.isEmpty() ? response.authority : maxAnswers;
         return records.stream().mapToLong(Record::getTTL).min().orElse(0) > 0
-                && answers.stream()
+                && maxAnswers.stream()
                         .filter(CNAMERecord.class::isInstance)
                         .map(alias -> ((CNAMERecord) alias).getTarget())
-                        .allMatch(
-                                to -> answers.stream().anyMatch(each -> each.getName().equals(to)));
+                        .allMatch(to ->
+                                maxAnswers.stream().anyMatch(each -> each.getName().equals(to)));
     }
 
     /**
@@ -178,12 +189,12 @@ record ResponseTruncator(int bytes, int answers, boolean marksCut) {
         return distinct;
     }
 
-    private static OPTRecord echo(OPTRecord asked) {
-        ClientSubnetOption subnet = subnet(asked);
+    private static OPTRecord echo(OPTRecord queryOpt) {
+        ClientSubnetOption subnet = subnet(queryOpt);
         return subnet == null
-                ? new OPTRecord(asked.getPayloadSize(), 0, 0)
+                ? new OPTRecord(queryOpt.getPayloadSize(), 0, 0)
                 : new OPTRecord(
-                        asked.getPayloadSize(),
+                        queryOpt.getPayloadSize(),
                         0,
                         0,
                         0,
@@ -192,8 +203,8 @@ record ResponseTruncator(int bytes, int answers, boolean marksCut) {
                                         subnet.getSourcePrefixLength(), 0, subnet.getAddress())));
     }
 
-    private static @Nullable ClientSubnetOption subnet(OPTRecord asked) {
-        for (EDNSOption option : asked.getOptions()) {
+    private static @Nullable ClientSubnetOption subnet(OPTRecord queryOpt) {
+        for (EDNSOption option : queryOpt.getOptions()) {
             if (option instanceof ClientSubnetOption subnet) {
                 return subnet;
             }

@@ -23,17 +23,17 @@ import java.util.stream.Collectors;
  * addresses that are added later.
  */
 final class UdpSockets implements AutoCloseable {
-    private static final int MAX_PACKET = 65_535;
-    private static final int RECEIVE_BUFFER = 1 << 20;
+    private static final int MAX_PACKET_BYTES = 65_535;
+    private static final int RECEIVE_BUFFER_BYTES = 1 << 20;
 
     /** The interval between scans for added and removed local addresses. */
-    private static final Duration INTERVAL = Duration.ofSeconds(2);
+    private static final Duration ADDRESS_SCAN_INTERVAL = Duration.ofSeconds(2);
 
-    private final InetSocketAddress at;
-    private final boolean everywhere;
+    private final InetSocketAddress bindAddress;
+    private final boolean isWildcard;
     private final Selector selector = Selector.open();
-    private final ByteBuffer buffer = ByteBuffer.allocateDirect(MAX_PACKET);
-    private long looked = System.nanoTime();
+    private final ByteBuffer buffer = ByteBuffer.allocateDirect(MAX_PACKET_BYTES);
+    private long lastScanNanos = System.nanoTime();
 
     /**
      * A received datagram.
@@ -44,11 +44,12 @@ final class UdpSockets implements AutoCloseable {
     record Datagram(
             byte[] packet, InetSocketAddress client, InetAddress local, DatagramChannel channel) {}
 
-    UdpSockets(InetSocketAddress at) throws IOException {
-        this.at = at;
-        everywhere = at.getAddress().isAnyLocalAddress();
+    UdpSockets(InetSocketAddress bindAddress) throws IOException {
+        this.bindAddress = bindAddress;
+        isWildcard = bindAddress.getAddress().isAnyLocalAddress();
         try {
-            for (InetAddress address : everywhere ? addresses() : Set.of(at.getAddress())) {
+            for (InetAddress address :
+                    isWildcard ? localAddresses() : Set.of(bindAddress.getAddress())) {
                 bind(address);
             }
         } catch (IOException e) {
@@ -57,7 +58,7 @@ final class UdpSockets implements AutoCloseable {
         }
     }
 
-    private static Set<InetAddress> addresses() throws IOException {
+    private static Set<InetAddress> localAddresses() throws IOException {
         return NetworkInterface.networkInterfaces()
                 .flatMap(NetworkInterface::inetAddresses)
                 .collect(Collectors.toSet());
@@ -70,15 +71,15 @@ final class UdpSockets implements AutoCloseable {
                                 ? StandardProtocolFamily.INET
                                 : StandardProtocolFamily.INET6);
         try {
-            channel.setOption(StandardSocketOptions.SO_RCVBUF, RECEIVE_BUFFER);
-            channel.bind(new InetSocketAddress(address, at.getPort()));
+            channel.setOption(StandardSocketOptions.SO_RCVBUF, RECEIVE_BUFFER_BYTES);
+            channel.bind(new InetSocketAddress(address, bindAddress.getPort()));
             channel.configureBlocking(false);
             channel.register(selector, SelectionKey.OP_READ, address);
         } catch (IOException e) {
             channel.close();
             // A new IPv6 address cannot be bound until duplicate address detection has finished. A
             // later scan retries it.
-            if (!everywhere || !"Cannot assign requested address".equals(e.getMessage())) {
+            if (!isWildcard || !"Cannot assign requested address".equals(e.getMessage())) {
                 throw e;
             }
         }
@@ -88,30 +89,32 @@ final class UdpSockets implements AutoCloseable {
      * Waits for datagrams on any of the sockets and passes them to the consumer. May return without
      * receiving any. Must be called from a single thread.
      */
-    void receive(Consumer<Datagram> each) throws IOException {
-        selector.select(key -> read(key, each), everywhere ? INTERVAL.toMillis() : 0);
-        if (everywhere && System.nanoTime() - looked > INTERVAL.toNanos()) {
-            looked = System.nanoTime();
-            followAddresses();
+    void receive(Consumer<Datagram> consumer) throws IOException {
+        selector.select(
+                key -> read(key, consumer), isWildcard ? ADDRESS_SCAN_INTERVAL.toMillis() : 0);
+        if (isWildcard && System.nanoTime() - lastScanNanos > ADDRESS_SCAN_INTERVAL.toNanos()) {
+            lastScanNanos = System.nanoTime();
+            rescanAddresses();
         }
     }
 
-    private void read(SelectionKey key, Consumer<Datagram> each) {
+    private void read(SelectionKey key, Consumer<Datagram> consumer) {
         var channel = (DatagramChannel) key.channel();
         try {
             var client = (InetSocketAddress) channel.receive(buffer.clear());
             if (client != null) {
                 var packet = new byte[buffer.flip().remaining()];
                 buffer.get(packet);
-                each.accept(new Datagram(packet, client, (InetAddress) key.attachment(), channel));
+                consumer.accept(
+                        new Datagram(packet, client, (InetAddress) key.attachment(), channel));
             }
         } catch (IOException e) {
             // The channel was closed, or an earlier response caused an ICMP error.
         }
     }
 
-    private void followAddresses() throws IOException {
-        Set<InetAddress> added = addresses();
+    private void rescanAddresses() throws IOException {
+        Set<InetAddress> added = localAddresses();
         for (SelectionKey key : selector.keys()) {
             if (!added.remove((InetAddress) key.attachment())) {
                 key.channel().close();

@@ -12,7 +12,7 @@ final class WouldBlockException extends RuntimeException {
      * The instance for a query that needs a recursor or a read of all instances. Such queries have
      * a separate concurrency limit, so that they cannot block ordinary catalog queries.
      */
-    static final WouldBlockException ELSEWHERE = new WouldBlockException();
+    static final WouldBlockException SLOW_QUERY = new WouldBlockException();
 
     private WouldBlockException() {
         super("query cannot be answered without blocking", null, false, false);

@@ -19,7 +19,7 @@ final class CheckIds {
             String id = "service:" + service.id() + (several ? ":" + number : "");
             String name = "Service '" + service.name() + "' check";
             named.add(
-                    check.as(
+                    check.withIdentity(
                             check.id().isEmpty() ? id : check.id(),
                             check.name().isEmpty() ? name : check.name(),
                             service.id()));
@@ -30,7 +30,8 @@ final class CheckIds {
     /** A check on its own: its id defaults to its name. */
     static CheckDefinition named(CheckDefinition check) {
         String id = check.id().isEmpty() ? check.name() : check.id();
-        return check.as(id, check.name().isEmpty() ? id : check.name(), check.serviceId());
+        return check.withIdentity(
+                id, check.name().isEmpty() ? id : check.name(), check.serviceId());
     }
 
     /** The ID of a check whose own ID is used by another service's check. */

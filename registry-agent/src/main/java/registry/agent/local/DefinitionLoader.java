@@ -111,7 +111,7 @@ record DefinitionLoader(
                 && !last.status().equals(HealthCheck.CRITICAL)
                 && timers.now().toEpochMilli()
                         >= before.deadlineMillis() + LocalCheck.deadlineSlack(ttl)) {
-            last = TtlCheck.silent(last.output());
+            last = TtlCheck.expiredResult(last.output());
             since = LocalCheck.now(timers);
         }
         check.view = ServiceMapper.withResult(check.view, last.status(), since, last.output());

@@ -191,8 +191,8 @@ final class LocalChecks implements AutoCloseable {
         Thread.startVirtualThread(() -> {
             HealthCheck view = localTables.with(() -> check.view);
             if (!view.status().equals(HealthCheck.CRITICAL)
-                    || !view.output().startsWith(TtlCheck.SILENT)) {
-                updateStatus(check, TtlCheck.silent(view.output()), false);
+                    || !view.output().startsWith(TtlCheck.EXPIRED_OUTPUT)) {
+                updateStatus(check, TtlCheck.expiredResult(view.output()), false);
             }
         });
     }

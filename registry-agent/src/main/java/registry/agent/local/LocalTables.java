@@ -177,7 +177,7 @@ final class LocalTables {
                 checksOf(service).stream()
                         .filter(check -> !check.checkId().equals(alias.id()))
                         .toList();
-        return AliasCheck.judge(
+        return AliasCheck.evaluate(
                 alias.definition.aliasNode(),
                 service,
                 others,
@@ -225,7 +225,7 @@ final class LocalTables {
         String distinct = CheckIds.distinct(definition);
         LocalCheck other = checks.get(definition.id());
         return checks.containsKey(distinct) || other != null && !other.isOf(definition.serviceId())
-                ? definition.as(distinct, definition.name(), definition.serviceId())
+                ? definition.withIdentity(distinct, definition.name(), definition.serviceId())
                 : definition;
     }
 

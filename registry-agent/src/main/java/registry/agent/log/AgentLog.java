@@ -47,7 +47,7 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
      * The loggers that are disabled except at trace level, because they log an error for every
      * message to an unreachable peer, many times a second.
      */
-    private static final List<String> PARTINGS =
+    private static final List<String> NOISY_LOGGERS =
             List.of(
                     "com.alipay.sofa.jraft.rpc.impl.AbstractClientService",
                     "com.alipay.sofa.jraft.core.Replicator",
@@ -56,7 +56,7 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
                     // unreachable members.
                     "registry.agent.gossip.GossipTcp");
 
-    private static final String OURS = "registry";
+    private static final String AGENT_LOGGER = "registry";
     private static final String JETTY = "org.eclipse.jetty";
     private static final String RAFT = "com.alipay.sofa.jraft";
     private static final String GOSSIP = "org.jgroups";
@@ -65,15 +65,15 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
      * The logger for metrics dumps. It logs only at an operator's request, so it is enabled at
      * every level.
      */
-    private static final String ASKED_FOR = Metrics.class.getName();
+    private static final String METRICS_LOGGER = Metrics.class.getName();
 
-    private static final Pattern CONTROL = Pattern.compile("[\\x00-\\x1f\\x7f-\\x9f]");
+    private static final Pattern CONTROL_CHARACTERS = Pattern.compile("[\\x00-\\x1f\\x7f-\\x9f]");
 
     /** The name of the context property that holds the configured level. */
-    private static final String CONFIGURED = "registry.log_level";
+    private static final String LEVEL_PROPERTY = "registry.log_level";
 
     /** The name of the context object that holds the {@link RotatingFile}, if there is one. */
-    private static final String FILE = "registry.log_file";
+    private static final String FILE_KEY = "registry.log_file";
 
     @Override
     public ExecutionStatus configure(LoggerContext context) {
@@ -96,16 +96,16 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
         attach(context, new ConsoleAppender<>(), config.json());
         if (config.file() != null) {
             var file = new RotatingFile(config.file(), Clock.systemUTC());
-            context.putObject(FILE, file);
+            context.putObject(FILE_KEY, file);
             var appender = new OutputStreamAppender<ILoggingEvent>();
-            appender.setOutputStream(new AsyncLogStream(file, AgentLog::dropped));
+            appender.setOutputStream(new AsyncLogStream(file, AgentLog::logDroppedLines));
             attach(context, appender, config.json());
         }
         setLevel(config.level());
     }
 
     /** Logs a warning that lines were dropped because the output could not keep up. */
-    public static void dropped(long lines) {
+    public static void logDroppedLines(long lines) {
         LoggerFactory.getLogger(AgentLog.class)
                 .warn("dropped log lines because the output could not keep up: count={}", lines);
     }
@@ -114,10 +114,10 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
      * Reopens the log file before the next write, for use after a tool such as logrotate has
      * renamed it.
      */
-    public static void openFileAgain() {
+    public static void reopenFile() {
         var context = (LoggerContext) LoggerFactory.getILoggerFactory();
-        if (context.getObject(FILE) instanceof RotatingFile file) {
-            file.openAgain();
+        if (context.getObject(FILE_KEY) instanceof RotatingFile file) {
+            file.requestReopen();
         }
     }
 
@@ -161,12 +161,12 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     private static void setLevel(LoggerContext context, Level level) {
-        context.putProperty(CONFIGURED, level.toString());
+        context.putProperty(LEVEL_PROPERTY, level.toString());
         applyLevels(context);
     }
 
     private static Level configured(Context context) {
-        return Level.toLevel(context.getProperty(CONFIGURED), Level.WARN);
+        return Level.toLevel(context.getProperty(LEVEL_PROPERTY), Level.WARN);
     }
 
     /**
@@ -181,11 +181,12 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
                 lowest = tap.level;
             }
         }
-        for (String logger : List.of(root.getName(), OURS, ASKED_FOR, RAFT, GOSSIP)) {
+        for (String logger : List.of(root.getName(), AGENT_LOGGER, METRICS_LOGGER, RAFT, GOSSIP)) {
             context.getLogger(logger).setLevel(threshold(logger, lowest));
         }
-        for (String parting : PARTINGS) {
-            context.getLogger(parting).setLevel(lowest == Level.TRACE ? Level.DEBUG : Level.OFF);
+        for (String noisyLogger : NOISY_LOGGERS) {
+            context.getLogger(noisyLogger)
+                    .setLevel(lowest == Level.TRACE ? Level.DEBUG : Level.OFF);
         }
         // Taps do not affect Jetty's level, because streaming one line would make Jetty log
         // another, in an endless loop.
@@ -193,30 +194,32 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     /** Returns the lowest level that a logger emits when the user has selected {@code selected}. */
-    private static Level threshold(String logger, Level wanted) {
-        if (logger.equals(ASKED_FOR)) {
+    private static Level threshold(String logger, Level selected) {
+        if (logger.equals(METRICS_LOGGER)) {
             return Level.INFO;
         }
-        if (logger.startsWith(OURS)) {
-            return wanted;
+        if (logger.startsWith(AGENT_LOGGER)) {
+            return selected;
         }
         // Jetty logs a warning for each malformed request, so any client could fill the log. JRaft
         // and JGroups are similarly noisy about lost connections and elections.
         if (logger.startsWith(JETTY)) {
             // Jetty's debug output contains requests, including their tokens.
-            return wanted == Level.TRACE ? Level.INFO : Level.ERROR;
+            return selected == Level.TRACE ? Level.INFO : Level.ERROR;
         }
         if (logger.startsWith(RAFT) || logger.startsWith(GOSSIP)) {
-            return wanted == Level.TRACE ? Level.DEBUG : Level.ERROR;
+            return selected == Level.TRACE ? Level.DEBUG : Level.ERROR;
         }
-        return wanted.isGreaterOrEqual(Level.WARN) || wanted == Level.TRACE ? wanted : Level.WARN;
+        return selected.isGreaterOrEqual(Level.WARN) || selected == Level.TRACE
+                ? selected
+                : Level.WARN;
     }
 
     private static void attach(
             LoggerContext context, OutputStreamAppender<ILoggingEvent> appender, boolean json) {
         var lines = new LayoutWrappingEncoder<ILoggingEvent>();
         lines.setCharset(StandardCharsets.UTF_8);
-        lines.setLayout(new Lines(context, json));
+        lines.setLayout(new LineLayout(context, json));
         lines.start();
         appender.setContext(context);
         appender.setEncoder(lines);
@@ -244,13 +247,14 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
      * Output that starts with a brace is returned unchanged, and blank output is dropped.
      */
     public static byte[] jsonLine(byte[] text) {
-        String words = new String(text, StandardCharsets.UTF_8).strip();
-        if (words.isEmpty() || text[0] == '{') {
-            return words.isEmpty() ? new byte[0] : text;
+        String message = new String(text, StandardCharsets.UTF_8).strip();
+        if (message.isEmpty() || text[0] == '{') {
+            return message.isEmpty() ? new byte[0] : text;
         }
-        Logger own = ((LoggerContext) LoggerFactory.getILoggerFactory()).getLogger(AgentLog.class);
-        Level level = words.contains("Error") ? Level.ERROR : Level.INFO;
-        var event = new LoggingEvent("", own, level, words, null, null);
+        Logger logger =
+                ((LoggerContext) LoggerFactory.getILoggerFactory()).getLogger(AgentLog.class);
+        Level level = message.contains("Error") ? Level.ERROR : Level.INFO;
+        var event = new LoggingEvent("", logger, level, message, null, null);
         return line(event, true).getBytes(StandardCharsets.UTF_8);
     }
 
@@ -275,7 +279,7 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
                 + " ".repeat(6 - level.length())
                 + subsystem(event.getLoggerName())
                 + ": "
-                + printable(event.getFormattedMessage())
+                + escapeControlCharacters(event.getFormattedMessage())
                 + "\n"
                 + (thrown == null ? "" : ThrowableProxyUtil.asString(thrown));
     }
@@ -284,8 +288,9 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
      * Escapes control characters, so that untrusted text such as a service name cannot forge log
      * lines.
      */
-    static String printable(String text) {
-        return CONTROL.matcher(text)
+    static String escapeControlCharacters(String text) {
+        return CONTROL_CHARACTERS
+                .matcher(text)
                 .replaceAll(character ->
                         switch (character.group()) {
                             case "\n" -> "\\\\n";
@@ -298,18 +303,18 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     /**
      * The layout for the console and the log file. It omits events that are enabled only for a tap.
      */
-    private static final class Lines extends LayoutBase<ILoggingEvent> {
+    private static final class LineLayout extends LayoutBase<ILoggingEvent> {
         private final boolean json;
 
-        Lines(Context context, boolean json) {
+        LineLayout(Context context, boolean json) {
             setContext(context);
             this.json = json;
         }
 
         @Override
         public String doLayout(ILoggingEvent event) {
-            Level least = threshold(event.getLoggerName(), configured(getContext()));
-            return event.getLevel().isGreaterOrEqual(least) ? line(event, json) : "";
+            Level minLevel = threshold(event.getLoggerName(), configured(getContext()));
+            return event.getLevel().isGreaterOrEqual(minLevel) ? line(event, json) : "";
         }
     }
 

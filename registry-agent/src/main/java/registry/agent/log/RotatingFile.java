@@ -36,7 +36,7 @@ final class RotatingFile extends OutputStream {
     private long length;
     private Instant created;
     private long renamedAt;
-    private volatile boolean toBeOpened;
+    private volatile boolean reopenRequested;
 
     /**
      * Opens the file for appending, creating it and its directory if necessary.
@@ -76,8 +76,8 @@ final class RotatingFile extends OutputStream {
      * Requests that the file be reopened before the next write, for use after another process has
      * renamed it.
      */
-    void openAgain() {
-        toBeOpened = true;
+    void requestReopen() {
+        reopenRequested = true;
     }
 
     @Override
@@ -91,9 +91,9 @@ final class RotatingFile extends OutputStream {
         if (isFull || !clock.instant().isBefore(created.plus(config.rotateDuration()))) {
             rotate();
         }
-        if (toBeOpened) {
-            toBeOpened = false;
-            open();
+        if (reopenRequested) {
+            reopenRequested = false;
+            reopen();
         }
         out.write(line, offset, count);
         length += count;
@@ -105,29 +105,29 @@ final class RotatingFile extends OutputStream {
     }
 
     /** Reopens the file. If this fails, logging continues to the previously opened file. */
-    private void open() throws IOException {
+    private void reopen() throws IOException {
         try {
-            var fresh = new FileOutputStream(file.toFile(), true);
-            if (fresh.getChannel().size() == 0) {
-                startCounting();
+            var reopened = new FileOutputStream(file.toFile(), true);
+            if (reopened.getChannel().size() == 0) {
+                resetCounters();
             }
             out.close();
-            out = fresh;
+            out = reopened;
         } catch (IOException e) {
             log.error("failed to reopen log file: error=\"{}\"", DurableFiles.explain(e));
         }
     }
 
-    private void startCounting() {
+    private void resetCounters() {
         length = 0;
         created = clock.instant();
     }
 
     private void rotate() {
-        toBeOpened = true;
+        reopenRequested = true;
         // Reset the counters even if rotation fails, or the error message would trigger another
         // rotation.
-        startCounting();
+        resetCounters();
         try {
             if (config.rotateMaxFiles() < 0) {
                 Files.deleteIfExists(file);
@@ -148,11 +148,12 @@ final class RotatingFile extends OutputStream {
     }
 
     private void deleteOldest(int keep) throws IOException {
-        Pattern form = Pattern.compile(Pattern.quote(stem) + "-\\d{19}" + Pattern.quote(extension));
+        Pattern rotatedName =
+                Pattern.compile(Pattern.quote(stem) + "-\\d{19}" + Pattern.quote(extension));
         List<Path> old;
         try (Stream<Path> all = Files.list(file.resolveSibling(""))) {
             old =
-                    all.filter(path -> form.matcher(path.getFileName().toString()).matches())
+                    all.filter(path -> rotatedName.matcher(path.getFileName().toString()).matches())
                             .sorted(Comparator.reverseOrder())
                             .skip(keep)
                             .toList();

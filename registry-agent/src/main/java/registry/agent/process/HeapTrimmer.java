@@ -9,7 +9,7 @@ import java.util.function.LongSupplier;
  * about a day on an idle agent and seconds on a busy server.
  */
 public final class HeapTrimmer {
-    private static final Duration PAUSE = Duration.ofSeconds(1);
+    private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
     private static final long MB = 1 << 20;
 
     /**
@@ -17,31 +17,31 @@ public final class HeapTrimmer {
      * costs as much CPU as 30 writes just after startup, so this lets about the first 1,000 writes
      * finish without one.
      */
-    private static final long BURST = 32 * MB;
+    private static final long BURST_ALLOWANCE_BYTES = 32 * MB;
 
     /**
      * The heap size above which a collection pauses the agent for more than 100 ms. A larger heap
      * is collected only when it has doubled.
      */
-    private static final long SMALL = 80 * MB;
+    private static final long LARGE_HEAP_BYTES = 80 * MB;
 
     /**
      * The number of consecutive checks without growth after which the agent is considered idle, and
      * even small growth is collected.
      */
-    private static final int REST = 10;
+    private static final int IDLE_CHECKS = 10;
 
     private final LongSupplier heap;
     private final Runnable collection;
 
     /** The heap size in bytes after the last collection. */
-    private long collected;
+    private long baselineBytes;
 
     /** The heap size in bytes at the last check. */
-    private long size;
+    private long lastSizeBytes;
 
     /** The number of checks since the heap last grew. */
-    private int still;
+    private int checksWithoutGrowth;
 
     /**
      * Creates a trimmer.
@@ -52,10 +52,10 @@ public final class HeapTrimmer {
     HeapTrimmer(LongSupplier heap, Runnable collection) {
         this.heap = heap;
         this.collection = collection;
-        size = heap.getAsLong();
+        lastSizeBytes = heap.getAsLong();
         // Start with a lower baseline, so that the garbage from startup is collected when the
         // agent first becomes idle.
-        collected = size - 2 * MB;
+        baselineBytes = lastSizeBytes - 2 * MB;
     }
 
     public static void start() {
@@ -65,8 +65,8 @@ public final class HeapTrimmer {
                 .start(() -> {
                     try {
                         while (true) {
-                            Thread.sleep(PAUSE);
-                            trimmer.look();
+                            Thread.sleep(CHECK_INTERVAL);
+                            trimmer.check();
                         }
                     } catch (InterruptedException e) {
                         Thread.currentThread().interrupt();
@@ -78,17 +78,19 @@ public final class HeapTrimmer {
      * Runs a collection if the heap has grown substantially, or if it has grown slightly and the
      * agent is idle.
      */
-    void look() {
-        long now = heap.getAsLong();
+    void check() {
+        long currentBytes = heap.getAsLong();
         // The JVM may have shrunk the heap on its own.
-        collected = Math.min(collected, now);
-        still = now > size ? 0 : still + 1;
-        size = now;
-        long allowed = still < REST ? collected / 2 + BURST : MB;
-        if (now - collected > (collected <= SMALL ? allowed : collected)) {
+        baselineBytes = Math.min(baselineBytes, currentBytes);
+        checksWithoutGrowth = currentBytes > lastSizeBytes ? 0 : checksWithoutGrowth + 1;
+        lastSizeBytes = currentBytes;
+        long allowedGrowth =
+                checksWithoutGrowth < IDLE_CHECKS ? baselineBytes / 2 + BURST_ALLOWANCE_BYTES : MB;
+        if (currentBytes - baselineBytes
+                > (baselineBytes <= LARGE_HEAP_BYTES ? allowedGrowth : baselineBytes)) {
             collection.run();
-            collected = heap.getAsLong();
-            size = collected;
+            baselineBytes = heap.getAsLong();
+            lastSizeBytes = baselineBytes;
         }
     }
 }

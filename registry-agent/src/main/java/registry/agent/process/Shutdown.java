@@ -11,7 +11,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * performs it. This class is thread-safe.
  */
 public final class Shutdown {
-    private static final Duration ANSWER_LIMIT = Duration.ofSeconds(2);
+    private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(2);
 
     /** The first shutdown request. Its value is whether the agent should leave the cluster. */
     private final CompletableFuture<Boolean> requested = new CompletableFuture<>();
@@ -62,11 +62,11 @@ public final class Shutdown {
      * Releases the threads in {@link #requestAndWait}, and gives each up to two seconds to send its
      * response before connections are closed.
      */
-    public void answerRequests() {
+    public void completeLeaveRequests() {
         left.complete(null);
         try {
             for (Thread request : leaveRequests) {
-                request.join(ANSWER_LIMIT);
+                request.join(RESPONSE_TIMEOUT);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

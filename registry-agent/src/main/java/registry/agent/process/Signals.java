@@ -24,21 +24,29 @@ public final class Signals {
 
     /** Installs the SIGHUP and SIGUSR1 handlers. Call this before reading the configuration. */
     public Signals() {
-        on("HUP", () -> started.join().reload().run());
-        on("USR1", () -> started.join().logMetrics().run());
+        install("HUP", () -> started.join().reload().run());
+        install("USR1", () -> started.join().logMetrics().run());
     }
 
     /** Installs the SIGINT and SIGTERM handlers, which request an orderly shutdown. */
-    public void end(Shutdown shutdown, ProcessConfig config) {
-        on("INT", () -> end(shutdown, "interrupt", !config.skipLeaveOnInterrupt()));
-        on("TERM", () -> end(shutdown, "terminated", config.leaveOnTerminate() && !isReplaced()));
+    public void installShutdownHandlers(Shutdown shutdown, ProcessConfig config) {
+        install(
+                "INT",
+                () -> onShutdownSignal(shutdown, "interrupt", !config.skipLeaveOnInterrupt()));
+        install(
+                "TERM",
+                () ->
+                        onShutdownSignal(
+                                shutdown,
+                                "terminated",
+                                config.leaveOnTerminate() && !isExecutableReplaced()));
     }
 
     /**
      * Returns whether this process's executable has been replaced, as in a package upgrade. The
      * agent then does not leave the cluster, because the new version is about to start.
      */
-    private static boolean isReplaced() {
+    private static boolean isExecutableReplaced() {
         try {
             return Files.notExists(Files.readSymbolicLink(Path.of("/proc/self/exe")));
         } catch (IOException unknown) {
@@ -54,7 +62,7 @@ public final class Signals {
         started.complete(new Actions(reload, logMetrics));
     }
 
-    private static void on(String signal, Runnable action) {
+    private static void install(String signal, Runnable action) {
         try {
             SignalHandler.install(signal, action);
         } catch (ReflectiveOperationException e) {
@@ -65,7 +73,7 @@ public final class Signals {
         }
     }
 
-    private static void end(Shutdown shutdown, String name, boolean gracefully) {
+    private static void onShutdownSignal(Shutdown shutdown, String name, boolean gracefully) {
         log.info("caught signal: signal={} graceful={}", name, gracefully);
         if (!shutdown.requestBySignal(gracefully)) {
             Runtime.getRuntime().halt(1);

@@ -27,12 +27,12 @@ public final class SystemResolver extends InetAddressResolverProvider {
      * that name when it is loaded but does not need the result, and an unresponsive DNS server
      * would delay startup by ten seconds.
      */
-    static InetAddressResolver resolver(InetAddressResolver system, String ownName) {
+    static InetAddressResolver resolver(InetAddressResolver system, String localHostName) {
         return new InetAddressResolver() {
             @Override
             public Stream<InetAddress> lookupByName(String host, LookupPolicy policy)
                     throws UnknownHostException {
-                if (!host.equals(ownName)) {
+                if (!host.equals(localHostName)) {
                     return system.lookupByName(host, policy);
                 }
                 var lookup = new FutureTask<>(() -> system.lookupByName(host, policy));

@@ -24,7 +24,7 @@ import registry.rpc.membership.MembershipView.State;
  */
 public final class SystemdStatus implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(SystemdStatus.class);
-    private static final Duration PERIOD = Duration.ofSeconds(2);
+    private static final Duration STATUS_INTERVAL = Duration.ofSeconds(2);
 
     private final SystemdNotifier systemd;
     private final CountDownLatch closed = new CountDownLatch(1);
@@ -79,16 +79,22 @@ public final class SystemdStatus implements AutoCloseable {
     private void report() {
         long watchdog = systemd.watchdog().toNanos();
         // Send three pings per watchdog timeout, so that two of them may be late.
-        long between = watchdog / 3;
-        long period = watchdog == 0 ? PERIOD.toNanos() : Math.min(PERIOD.toNanos(), watchdog / 6);
-        long last = System.nanoTime();
+        long pingIntervalNanos = watchdog / 3;
+        long period =
+                watchdog == 0
+                        ? STATUS_INTERVAL.toNanos()
+                        : Math.min(STATUS_INTERVAL.toNanos(), watchdog / 6);
+        long lastPingNanos = System.nanoTime();
         try {
             while (!closed.await(period, TimeUnit.NANOSECONDS)) {
                 long now = System.nanoTime();
                 systemd.status(text.get());
-                if (ready && watchdog > 0 && now - last >= between && isAlive(between)) {
+                if (ready
+                        && watchdog > 0
+                        && now - lastPingNanos >= pingIntervalNanos
+                        && isAlive(pingIntervalNanos)) {
                     systemd.alive();
-                    last = now;
+                    lastPingNanos = now;
                 }
             }
         } catch (InterruptedException e) {
@@ -97,14 +103,14 @@ public final class SystemdStatus implements AutoCloseable {
     }
 
     private boolean isAlive(long timeoutNanos) {
-        RegistryClient asked = api;
-        if (asked == null || answers(asked, Duration.ofNanos(timeoutNanos))) {
+        RegistryClient client = api;
+        if (client == null || isResponsive(client, Duration.ofNanos(timeoutNanos))) {
             return true;
         }
         log.warn(
                 "skipping systemd watchdog ping because the local HTTP API is not "
                         + "responding: address={}",
-                asked.agent());
+                client.agent());
         return false;
     }
 
@@ -112,7 +118,7 @@ public final class SystemdStatus implements AutoCloseable {
      * Returns false if the connection is refused or the request times out. Any other outcome,
      * including rejection by a limit or a blocked endpoint, shows that the API is responsive.
      */
-    static boolean answers(RegistryClient api, Duration timeout) {
+    static boolean isResponsive(RegistryClient api, Duration timeout) {
         try {
             // This endpoint requires no ACL token, so the check does not depend on the servers.
             api.get("/v1/agent/version", timeout);

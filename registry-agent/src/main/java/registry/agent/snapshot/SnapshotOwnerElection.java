@@ -18,16 +18,16 @@ public record SnapshotOwnerElection(MembershipView members, String self)
     private static final String TAG = "snapshot_agent";
 
     /** Adds the candidate tag to this server's gossip tags. */
-    public static void announce(SortedMap<String, String> tags) {
+    public static void addCandidateTag(SortedMap<String, String> tags) {
         tags.put(TAG, "1");
     }
 
     @Override
     public boolean getAsBoolean() {
-        return isFirst(members.all(), self);
+        return isOwner(members.all(), self);
     }
 
-    static boolean isFirst(List<MembershipView.Peer> members, String self) {
+    static boolean isOwner(List<MembershipView.Peer> members, String self) {
         return members.stream()
                 .filter(peer -> peer.state() == MembershipView.State.ALIVE)
                 .filter(peer -> peer.server() && peer.tags().containsKey(TAG))

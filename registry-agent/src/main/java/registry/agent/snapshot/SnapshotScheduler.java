@@ -22,15 +22,15 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(SnapshotScheduler.class);
 
     /** The maximum delay before a failed snapshot is retried. */
-    private static final Duration RETRY = Duration.ofMinutes(1);
+    private static final Duration MAX_RETRY_DELAY = Duration.ofMinutes(1);
 
-    private static final Duration LOOK = Duration.ofSeconds(5);
+    private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
 
     private final SnapshotStore store;
     private final SnapshotStore.Source source;
     private final Duration interval;
-    private final Duration retry;
-    private final BooleanSupplier isMyTurn;
+    private final Duration retryDelay;
+    private final BooleanSupplier isOwner;
     private final InstantSource clock;
     private @Nullable Thread thread;
 
@@ -48,13 +48,13 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
             SnapshotStore store,
             SnapshotStore.Source source,
             Duration interval,
-            BooleanSupplier isMyTurn,
+            BooleanSupplier isOwner,
             InstantSource clock) {
         this.store = store;
         this.source = source;
         this.interval = interval;
-        this.retry = interval.compareTo(RETRY) < 0 ? interval : RETRY;
-        this.isMyTurn = isMyTurn;
+        this.retryDelay = interval.compareTo(MAX_RETRY_DELAY) < 0 ? interval : MAX_RETRY_DELAY;
+        this.isOwner = isOwner;
         this.clock = clock;
     }
 
@@ -64,13 +64,13 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     }
 
     private void run() {
-        Duration pause = interval.compareTo(LOOK) < 0 ? interval : LOOK;
+        Duration pollInterval = interval.compareTo(POLL_INTERVAL) < 0 ? interval : POLL_INTERVAL;
         try {
             while (true) {
-                if (isMyTurn.getAsBoolean()) {
-                    step();
+                if (isOwner.getAsBoolean()) {
+                    saveIfDue();
                 }
-                Thread.sleep(pause);
+                Thread.sleep(pollInterval);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -83,7 +83,7 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
      * @return null if no snapshot was due, an empty string on success, or the error message on
      *     failure
      */
-    @Nullable String step() throws InterruptedException {
+    @Nullable String saveIfDue() throws InterruptedException {
         Instant now = clock.instant();
         try {
             if (!checkDue(now)) {
@@ -105,19 +105,20 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
             }
             lastFailure = now;
             failures++;
-            String why = e instanceof ApiException known ? known.text() : DurableFiles.explain(e);
+            String reason =
+                    e instanceof ApiException apiError ? apiError.text() : DurableFiles.explain(e);
             log.error(
                     "failed to save snapshot: retry_in={} error=\"{}\"",
-                    GoDuration.format(retry),
-                    why);
-            return why;
+                    GoDuration.format(retryDelay),
+                    reason);
+            return reason;
         }
     }
 
     private boolean checkDue(Instant now) throws IOException {
         Instant failure = lastFailure;
         if (failure != null) {
-            return hasPassed(retry, failure, now);
+            return hasPassed(retryDelay, failure, now);
         }
         Instant last = lastSuccess;
         if (last != null && !hasPassed(interval, last, now)) {
@@ -147,7 +148,7 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
      */
     @Override
     public void read(Sink sink) {
-        if (!isMyTurn.getAsBoolean()) {
+        if (!isOwner.getAsBoolean()) {
             return;
         }
         Instant last = lastSuccess;

@@ -39,16 +39,16 @@ import registry.server.snapshot.SnapshotArchive;
  */
 public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     private static final Pattern NAME = Pattern.compile("consul-(\\d{1,19})\\.snap");
-    private static final String PARTIAL = ".partial";
+    private static final String PARTIAL_SUFFIX = ".partial";
 
     /**
      * The time without modification after which a partial file is assumed to belong to a process
      * that has exited.
      */
-    private static final Duration ABANDONED = Duration.ofHours(1);
+    private static final Duration ABANDONED_FILE_AGE = Duration.ofHours(1);
 
-    private static final Duration MIN_COMMAND_TIME = Duration.ofMinutes(1);
-    private static final int MAX_OUTPUT = 1000;
+    private static final Duration MIN_COMMAND_TIMEOUT = Duration.ofMinutes(1);
+    private static final int MAX_OUTPUT_BYTES = 1000;
 
     /** A source that writes a snapshot of the server state. */
     @FunctionalInterface
@@ -65,7 +65,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
      */
     public record Saved(long id, long index, long bytes) {}
 
-    private record Named(Path file, long id) {}
+    private record SnapshotFile(Path file, long id) {}
 
     public SnapshotStore {
         directory = Objects.requireNonNullElse(config.path(), directory);
@@ -76,16 +76,16 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
      * snapshots.
      */
     public Optional<Instant> newest() throws IOException {
-        return all().stream().findFirst().map(each -> Instant.ofEpochSecond(0, each.id));
+        return listSnapshots().stream().findFirst().map(each -> Instant.ofEpochSecond(0, each.id));
     }
 
     public Optional<Path> newestFile() throws IOException {
-        return all().stream().findFirst().map(Named::file);
+        return listSnapshots().stream().findFirst().map(SnapshotFile::file);
     }
 
     /** Lists the snapshots, newest first. */
-    private List<Named> all() throws IOException {
-        List<Named> all = new ArrayList<>();
+    private List<SnapshotFile> listSnapshots() throws IOException {
+        List<SnapshotFile> all = new ArrayList<>();
         if (!Files.isDirectory(directory)) {
             return all;
         }
@@ -93,11 +93,11 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
             for (Path file : files) {
                 Matcher name = NAME.matcher(file.getFileName().toString());
                 if (name.matches()) {
-                    all.add(new Named(file, Long.parseLong(name.group(1))));
+                    all.add(new SnapshotFile(file, Long.parseLong(name.group(1))));
                 }
             }
         }
-        all.sort(Comparator.comparingLong(Named::id).reversed());
+        all.sort(Comparator.comparingLong(SnapshotFile::id).reversed());
         return all;
     }
 
@@ -113,14 +113,18 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         removeAbandoned(now);
         long nanos = now.getEpochSecond() * 1_000_000_000 + now.getNano();
         long id =
-                all().stream().mapToLong(Named::id).map(newest -> newest + 1).findFirst().orElse(0);
+                listSnapshots().stream()
+                        .mapToLong(SnapshotFile::id)
+                        .map(newest -> newest + 1)
+                        .findFirst()
+                        .orElse(0);
         id = Math.max(id, nanos);
         Path file = directory.resolve("consul-" + id + ".snap");
-        Path partial = directory.resolve(file.getFileName() + PARTIAL);
+        Path partial = directory.resolve(file.getFileName() + PARTIAL_SUFFIX);
         Saved saved;
         try {
             write(source, partial);
-            saved = new Saved(id, verified(partial), Files.size(partial));
+            saved = new Saved(id, verifyAndReadIndex(partial), Files.size(partial));
             Files.move(partial, file, StandardCopyOption.ATOMIC_MOVE);
         } finally {
             Files.deleteIfExists(partial);
@@ -139,9 +143,11 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
 
     private void removeAbandoned(Instant now) throws IOException {
         try (DirectoryStream<Path> files =
-                Files.newDirectoryStream(directory, "consul-*.snap" + PARTIAL)) {
+                Files.newDirectoryStream(directory, "consul-*.snap" + PARTIAL_SUFFIX)) {
             for (Path file : files) {
-                if (Files.getLastModifiedTime(file).toInstant().isBefore(now.minus(ABANDONED))) {
+                if (Files.getLastModifiedTime(file)
+                        .toInstant()
+                        .isBefore(now.minus(ABANDONED_FILE_AGE))) {
                     Files.deleteIfExists(file);
                 }
             }
@@ -167,7 +173,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         }
     }
 
-    private static long verified(Path file) throws IOException {
+    private static long verifyAndReadIndex(Path file) throws IOException {
         try (InputStream in = Files.newInputStream(file)) {
             return SnapshotArchive.inspect(in).info().index();
         } catch (IOException e) {
@@ -179,17 +185,18 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         if (config.command().isEmpty()) {
             return;
         }
-        long millis = Math.max(MIN_COMMAND_TIME.toMillis(), config.interval().toMillis());
+        long timeoutMillis = Math.max(MIN_COMMAND_TIMEOUT.toMillis(), config.interval().toMillis());
         String variable = "SNAPSHOT_FILE=" + file.toAbsolutePath();
-        List<String> program = List.of("env", variable, "/bin/sh", "-c", config.command());
-        CheckResult result = ScriptCheck.run(program, Duration.ofMillis(millis), MAX_OUTPUT);
+        List<String> args = List.of("env", variable, "/bin/sh", "-c", config.command());
+        CheckResult result =
+                ScriptCheck.run(args, Duration.ofMillis(timeoutMillis), MAX_OUTPUT_BYTES);
         if (!result.status().equals(HealthCheck.PASSING)) {
             throw new IOException("snapshot command failed: " + result.output().strip());
         }
     }
 
     private void prune() throws IOException {
-        for (Named old : all().stream().skip(config.retain()).toList()) {
+        for (SnapshotFile old : listSnapshots().stream().skip(config.retain()).toList()) {
             Files.deleteIfExists(old.file);
         }
     }

@@ -19,16 +19,16 @@ public enum AgentTokenType {
     CONFIG_FILE_SERVICE_REGISTRATION,
     DNS;
 
-    private final List<String> others;
+    private final List<String> aliases;
 
-    AgentTokenType(String... others) {
-        this.others = List.of(others);
+    AgentTokenType(String... aliases) {
+        this.aliases = List.of(aliases);
     }
 
     /** Returns the type with the given name, including the names used by older Consul versions. */
     public static Optional<AgentTokenType> of(String name) {
         return Arrays.stream(values())
-                .filter(use -> use.toString().equals(name) || use.others.contains(name))
+                .filter(type -> type.toString().equals(name) || type.aliases.contains(name))
                 .findFirst();
     }
 

@@ -21,19 +21,19 @@ import registry.common.os.DurableFiles;
  */
 public final class AgentTokens {
     private static final Logger log = LoggerFactory.getLogger(AgentTokens.class);
-    private static final String FILE = "acl-tokens.json";
-    private static final String NODE_FILE = "acl-node-secret";
+    private static final String TOKENS_FILE = "acl-tokens.json";
+    private static final String NODE_SECRET_FILE = "acl-node-secret";
 
     /** The name of the marker file that exists while ACLs are enabled on the servers. */
-    private static final String MARK = "acl-enabled";
+    private static final String ACL_MARKER_FILE = "acl-enabled";
 
     private final Path file;
-    private final Path mark;
+    private final Path aclMarker;
 
     private final String nodeSecret;
 
     // These maps are never modified, only replaced, so requests can read them without locking.
-    private volatile Map<AgentTokenType, String> set = Map.of();
+    private volatile Map<AgentTokenType, String> overrides = Map.of();
     private volatile Map<AgentTokenType, String> configured;
 
     /**
@@ -43,10 +43,10 @@ public final class AgentTokens {
      * @throws IOException if an existing file cannot be read or the node secret cannot be written
      */
     public AgentTokens(Path dataDir, Map<AgentTokenType, String> configured) throws IOException {
-        this.file = dataDir.resolve(FILE);
-        this.mark = dataDir.resolve(MARK);
+        this.file = dataDir.resolve(TOKENS_FILE);
+        this.aclMarker = dataDir.resolve(ACL_MARKER_FILE);
         this.configured = configured;
-        this.nodeSecret = nodeSecret(dataDir.resolve(NODE_FILE));
+        this.nodeSecret = nodeSecret(dataDir.resolve(NODE_SECRET_FILE));
         if (Files.exists(file)) {
             read();
         }
@@ -57,54 +57,54 @@ public final class AgentTokens {
      * the first secret that they see.
      */
     private static String nodeSecret(Path file) throws IOException {
-        String kept = Files.exists(file) ? Files.readString(file).strip() : "";
-        if (!kept.isEmpty()) {
-            return kept;
+        String stored = Files.exists(file) ? Files.readString(file).strip() : "";
+        if (!stored.isEmpty()) {
+            return stored;
         }
-        String made = UUID.randomUUID().toString();
-        DurableFiles.replace(file, made.getBytes(StandardCharsets.UTF_8));
-        return made;
+        String generated = UUID.randomUUID().toString();
+        DurableFiles.replace(file, generated.getBytes(StandardCharsets.UTF_8));
+        return generated;
     }
 
     private void read() throws IOException {
-        JsonNode kept = Json.mapper().readTree(Files.readAllBytes(file));
-        var known = new EnumMap<AgentTokenType, String>(AgentTokenType.class);
-        for (Map.Entry<String, JsonNode> member : kept.properties()) {
-            String secret = member.getValue().asText();
-            AgentTokenType.of(member.getKey())
-                    .filter(use -> !secret.isEmpty())
-                    .ifPresent(use -> {
-                        known.put(use, secret);
-                        if (!configured.getOrDefault(use, "").isEmpty()) {
+        JsonNode stored = Json.mapper().readTree(Files.readAllBytes(file));
+        var loaded = new EnumMap<AgentTokenType, String>(AgentTokenType.class);
+        for (Map.Entry<String, JsonNode> field : stored.properties()) {
+            String secret = field.getValue().asText();
+            AgentTokenType.of(field.getKey())
+                    .filter(type -> !secret.isEmpty())
+                    .ifPresent(type -> {
+                        loaded.put(type, secret);
+                        if (!configured.getOrDefault(type, "").isEmpty()) {
                             log.warn(
                                     "persisted token from the HTTP API overrides the configured token: type={}",
-                                    use);
+                                    type);
                         }
                     });
         }
-        set = Map.copyOf(known);
+        overrides = Map.copyOf(loaded);
     }
 
     /**
      * Returns whether ACLs were enabled on the servers when this agent last learned their status.
      */
-    public boolean areNeeded() {
-        return Files.exists(mark);
+    public boolean isAclEnabled() {
+        return Files.exists(aclMarker);
     }
 
     /**
      * Persists whether ACLs are enabled, for use at the next startup, when the servers may be
      * unreachable. A failure is only logged.
      */
-    public void setNeeded(boolean needed) {
+    public void setAclEnabled(boolean enabled) {
         try {
-            if (needed) {
-                DiskIo.run(() -> Files.write(mark, new byte[0]));
+            if (enabled) {
+                DiskIo.run(() -> Files.write(aclMarker, new byte[0]));
             } else {
-                DiskIo.run(() -> Files.deleteIfExists(mark));
+                DiskIo.run(() -> Files.deleteIfExists(aclMarker));
             }
         } catch (IOException e) {
-            log.warn("failed to persist ACL status: file={}", mark, e);
+            log.warn("failed to persist ACL status: file={}", aclMarker, e);
         }
     }
 
@@ -118,15 +118,15 @@ public final class AgentTokens {
      * falls back to the node secret. The DNS and service registration tokens fall back to the
      * default token.
      */
-    public String secret(AgentTokenType use) {
-        String own = set.get(use);
-        if (own == null) {
-            own = configured.getOrDefault(use, "");
+    public String secret(AgentTokenType type) {
+        String secret = overrides.get(type);
+        if (secret == null) {
+            secret = configured.getOrDefault(type, "");
         }
-        if (!own.isEmpty()) {
-            return own;
+        if (!secret.isEmpty()) {
+            return secret;
         }
-        return switch (use) {
+        return switch (type) {
             case AGENT -> nodeSecret;
             case DNS, CONFIG_FILE_SERVICE_REGISTRATION -> secret(AgentTokenType.DEFAULT);
             default -> "";
@@ -140,22 +140,22 @@ public final class AgentTokens {
      * @throws IOException if the token cannot be persisted, in which case the previous token stays
      *     in effect
      */
-    public synchronized void set(AgentTokenType use, String secret) throws IOException {
+    public synchronized void set(AgentTokenType type, String secret) throws IOException {
         var next = new EnumMap<AgentTokenType, String>(AgentTokenType.class);
-        next.putAll(set);
+        next.putAll(overrides);
         if (secret.isEmpty()) {
-            next.remove(use);
+            next.remove(type);
         } else {
-            next.put(use, secret);
+            next.put(type, secret);
         }
         write(next);
-        set = Map.copyOf(next);
+        overrides = Map.copyOf(next);
     }
 
     private void write(Map<AgentTokenType, String> tokens) throws IOException {
-        var named = new TreeMap<String, String>();
-        tokens.forEach((use, secret) -> named.put(use.toString(), secret));
-        DurableFiles.replace(file, Json.writePretty(named));
+        var byName = new TreeMap<String, String>();
+        tokens.forEach((type, secret) -> byName.put(type.toString(), secret));
+        DurableFiles.replace(file, Json.writePretty(byName));
     }
 
     /** Replaces the configured tokens after a configuration reload. */

@@ -18,15 +18,15 @@ public final class MemberMetadataPublisher implements MembershipView {
     private final MembershipView members;
 
     @GuardedBy("this")
-    private final SortedMap<String, String> own = new TreeMap<>();
+    private final SortedMap<String, String> agentFacts = new TreeMap<>();
 
     @GuardedBy("this")
-    private SortedMap<String, String> others = new TreeMap<>();
+    private SortedMap<String, String> callerFacts = new TreeMap<>();
 
     /** Creates a publisher whose facts include the digest of this node's token secret. */
     public MemberMetadataPublisher(MembershipView members, String secret) {
         this.members = members;
-        own.put(StateTokenResolver.NODE_FACT, StateTokenResolver.digest(secret));
+        agentFacts.put(StateTokenResolver.NODE_FACT, StateTokenResolver.digest(secret));
     }
 
     @Override
@@ -51,16 +51,16 @@ public final class MemberMetadataPublisher implements MembershipView {
 
     @Override
     public synchronized void publish(SortedMap<String, String> facts) {
-        others = facts;
+        callerFacts = facts;
         var all = new TreeMap<>(facts);
-        all.putAll(own);
+        all.putAll(agentFacts);
         members.publish(all);
     }
 
     /** Adds or replaces facts about this agent and publishes them. */
     public synchronized void announce(Map<String, String> facts) {
-        own.putAll(facts);
-        publish(others);
+        agentFacts.putAll(facts);
+        publish(callerFacts);
     }
 
     /**
@@ -68,12 +68,12 @@ public final class MemberMetadataPublisher implements MembershipView {
      * and values are truncated to 200 characters.
      */
     public synchronized void announce(String prefix, Map<String, String> facts) {
-        own.keySet().removeIf(fact -> fact.startsWith(prefix));
+        agentFacts.keySet().removeIf(fact -> fact.startsWith(prefix));
         for (var fact : facts.entrySet().stream().limit(4).toList()) {
-            own.put(
+            agentFacts.put(
                     prefix + "%.200s".formatted(fact.getKey()),
                     "%.200s".formatted(fact.getValue()));
         }
-        publish(others);
+        publish(callerFacts);
     }
 }

@@ -33,11 +33,12 @@ record HttpWatchHandler(JsonNode config) implements WatchHandler {
         }
         String method = config.path("method").asText("POST");
         String body = new String(Json.write(result), StandardCharsets.UTF_8);
-        boolean anyPeer = config.path("tls_skip_verify").asBoolean(false);
-        var tls = new CheckTls.Options(anyPeer ? ClientTls.ANY_PEER : ClientTls.DEFAULT, "");
+        boolean skipVerify = config.path("tls_skip_verify").asBoolean(false);
+        var tls = new CheckTls.Options(skipVerify ? ClientTls.ANY_PEER : ClientTls.DEFAULT, "");
         Duration timeout = GoDuration.parse(config.path("timeout").asText("10s"));
-        long end = System.nanoTime() + timeout.toNanos();
-        int status = new HttpCheckClient(url, method, header, body, tls, end, 0).run().code();
+        long deadlineNanos = System.nanoTime() + timeout.toNanos();
+        int status =
+                new HttpCheckClient(url, method, header, body, tls, deadlineNanos, 0).run().code();
         if (status < 200 || status > 299) {
             // Report only the scheme and host, because the rest of the URL may contain secrets.
             throw new IOException(

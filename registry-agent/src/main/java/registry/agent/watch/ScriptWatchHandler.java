@@ -24,8 +24,8 @@ import registry.common.os.HostEnvironment;
  */
 public record ScriptWatchHandler(List<String> command, @Nullable Consumer<String> output)
         implements WatchHandler {
-    private static final int MAX_OUTPUT = 4096;
-    private static final Duration GRACE = Duration.ofSeconds(1);
+    private static final int MAX_OUTPUT_BYTES = 4096;
+    private static final Duration OUTPUT_DRAIN_TIMEOUT = Duration.ofSeconds(1);
 
     /** Returns the command line that runs a script with {@code /bin/sh -c}. */
     public static List<String> inShell(String script) {
@@ -34,9 +34,9 @@ public record ScriptWatchHandler(List<String> command, @Nullable Consumer<String
 
     @Override
     public boolean handle(long index, JsonNode result) throws IOException, InterruptedException {
-        List<String> words = new ArrayList<>(command);
-        words.set(0, DiskIo.call(() -> ScriptCheck.resolve(words.getFirst())));
-        ProcessBuilder builder = HostEnvironment.restore(new ProcessBuilder(words));
+        List<String> args = new ArrayList<>(command);
+        args.set(0, DiskIo.call(() -> ScriptCheck.resolve(args.getFirst())));
+        ProcessBuilder builder = HostEnvironment.restore(new ProcessBuilder(args));
         builder.environment().put("CONSUL_INDEX", Long.toUnsignedString(index));
         if (output == null) {
             builder.redirectOutput(Redirect.INHERIT).redirectError(Redirect.INHERIT);
@@ -45,14 +45,14 @@ public record ScriptWatchHandler(List<String> command, @Nullable Consumer<String
         }
         Process process = DiskIo.call(builder::start);
         try {
-            var written = new OutputTail(MAX_OUTPUT);
-            Thread reader = written.read(process.getInputStream());
-            feed(process, result);
+            var outputTail = new OutputTail(MAX_OUTPUT_BYTES);
+            Thread reader = outputTail.read(process.getInputStream());
+            writeInput(process, result);
             int code = process.waitFor();
             // Limit the wait, because background processes may keep the pipe open indefinitely.
-            reader.join(GRACE);
+            reader.join(OUTPUT_DRAIN_TIMEOUT);
             if (output != null) {
-                output.accept(written.text());
+                output.accept(outputTail.text());
             }
             if (code != 0) {
                 throw new IOException("exit status " + code);
@@ -65,7 +65,7 @@ public record ScriptWatchHandler(List<String> command, @Nullable Consumer<String
         }
     }
 
-    private static void feed(Process process, JsonNode result) {
+    private static void writeInput(Process process, JsonNode result) {
         try (OutputStream in = process.getOutputStream()) {
             in.write(Json.write(result));
             in.write('\n');

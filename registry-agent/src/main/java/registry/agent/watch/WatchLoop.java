@@ -13,28 +13,28 @@ import registry.common.client.RegistryClient.Answer;
  * are retried with quadratic backoff. The behavior follows Consul 1.9.8.
  */
 public final class WatchLoop {
-    private static final Duration RETRY = Duration.ofSeconds(5);
-    private static final Duration MAX_RETRY = Duration.ofMinutes(3);
+    private static final Duration BASE_RETRY_DELAY = Duration.ofSeconds(5);
+    private static final Duration MAX_RETRY_DELAY = Duration.ofMinutes(3);
 
     /** The time allowed after a restart for this node to register its services and checks again. */
-    private static final Duration SETTLE = Duration.ofSeconds(3);
+    private static final Duration RESTART_SETTLE_DELAY = Duration.ofSeconds(3);
 
     /**
      * The request timeout, which exceeds the maximum wait of a blocking query (10 minutes) plus its
      * jitter.
      */
-    private static final Duration PATIENCE = Duration.ofMinutes(11);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofMinutes(11);
 
     private final WatchPlan plan;
     private final RegistryClient agent;
     private final WatchHandler handler;
-    private final WatchState seen;
-    private final BiConsumer<IOException, Duration> trouble;
-    private final Pause pause;
+    private final WatchState state;
+    private final BiConsumer<IOException, Duration> errorListener;
+    private final Sleeper sleeper;
 
     /** A replacement for {@link Thread#sleep(Duration)} that tests can control. */
-    interface Pause {
-        void pass(Duration time) throws InterruptedException;
+    interface Sleeper {
+        void sleep(Duration time) throws InterruptedException;
     }
 
     /**
@@ -50,24 +50,24 @@ public final class WatchLoop {
             boolean pastEvents,
             RegistryClient agent,
             WatchHandler handler,
-            BiConsumer<IOException, Duration> trouble) {
-        var seen = new WatchState(pastEvents ? "" : definition.type(), null, saved -> {});
-        this(definition, agent, handler, seen, trouble, Thread::sleep);
+            BiConsumer<IOException, Duration> errorListener) {
+        var state = new WatchState(pastEvents ? "" : definition.type(), null, saved -> {});
+        this(definition, agent, handler, state, errorListener, Thread::sleep);
     }
 
     WatchLoop(
             WatchDefinition definition,
             RegistryClient agent,
             WatchHandler handler,
-            WatchState seen,
-            BiConsumer<IOException, Duration> trouble,
-            Pause pause) {
+            WatchState state,
+            BiConsumer<IOException, Duration> errorListener,
+            Sleeper sleeper) {
         this.plan = WatchPlan.of(definition);
         this.agent = agent;
         this.handler = handler;
-        this.seen = seen;
-        this.trouble = trouble;
-        this.pause = pause;
+        this.state = state;
+        this.errorListener = errorListener;
+        this.sleeper = sleeper;
     }
 
     /**
@@ -81,11 +81,11 @@ public final class WatchLoop {
         int failures = 0;
         while (true) {
             JsonNode result;
-            long since = index;
+            long previousIndex = index;
             try {
-                Answer answer = agent.get(plan.targetSince(since), PATIENCE);
-                result = plan.result(answer);
-                index = indexOf(answer);
+                Answer response = agent.get(plan.targetSince(previousIndex), REQUEST_TIMEOUT);
+                result = plan.result(response);
+                index = indexOf(response);
                 failures = 0;
             } catch (IOException e) {
                 if (Thread.interrupted()) {
@@ -93,33 +93,33 @@ public final class WatchLoop {
                 }
                 failures++;
                 index = 0;
-                Duration wait = retry(failures);
-                trouble.accept(e, wait);
-                pause.pass(wait);
+                Duration delay = retryDelay(failures);
+                errorListener.accept(e, delay);
+                sleeper.sleep(delay);
                 continue;
             }
             long current = index;
-            if (since != 0 && current == since) {
+            if (previousIndex != 0 && current == previousIndex) {
                 continue;
             }
-            if (Long.compareUnsigned(current, since) < 0) {
+            if (Long.compareUnsigned(current, previousIndex) < 0) {
                 // The index went backward, for example after a snapshot restore. Reset it so that
                 // the next query does not block.
                 index = 0;
             }
-            JsonNode fresh = seen.newIn(result);
-            if (fresh == null) {
+            JsonNode changes = state.changesIn(result);
+            if (changes == null) {
                 continue;
             }
-            if (seen.takeRestored()) {
+            if (state.takeRestored()) {
                 index = 0;
-                pause.pass(SETTLE);
+                sleeper.sleep(RESTART_SETTLE_DELAY);
                 continue;
             }
-            if (!handler.handle(current, fresh)) {
+            if (!handler.handle(current, changes)) {
                 return;
             }
-            seen.saw(result);
+            state.markHandled(result);
         }
     }
 
@@ -127,18 +127,18 @@ public final class WatchLoop {
      * Returns the index of a response. An index of 0 becomes 1, because a query with index 0 would
      * not block.
      */
-    private static long indexOf(Answer answer) throws IOException {
-        if (answer.index().isEmpty()) {
+    private static long indexOf(Answer response) throws IOException {
+        if (response.index().isEmpty()) {
             throw new IOException("the response has no X-Consul-Index header");
         }
-        long index = answer.index().getAsLong();
+        long index = response.index().getAsLong();
         return index == 0
                 ? 1
                 : index; // The index of the event list uses all 64 bits, so it may be negative.
     }
 
-    static Duration retry(int failures) {
-        Duration wait = RETRY.multipliedBy((long) failures * failures);
-        return wait.compareTo(MAX_RETRY) > 0 ? MAX_RETRY : wait;
+    static Duration retryDelay(int failures) {
+        Duration delay = BASE_RETRY_DELAY.multipliedBy((long) failures * failures);
+        return delay.compareTo(MAX_RETRY_DELAY) > 0 ? MAX_RETRY_DELAY : delay;
     }
 }

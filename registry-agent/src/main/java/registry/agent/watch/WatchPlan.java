@@ -21,42 +21,45 @@ import registry.common.client.UrlQuery;
  * @param target the request path and query string, without the index
  * @param transform the function that converts the response body to the handler's input
  */
-record WatchPlan(String type, String target, UnaryOperator<JsonNode> shape) {
+record WatchPlan(String type, String target, UnaryOperator<JsonNode> transform) {
     static WatchPlan of(WatchDefinition definition) {
-        ObjectNode given = definition.parameters();
+        ObjectNode parameters = definition.parameters();
         var query =
                 new UrlQuery()
-                        .addGiven("filter", text(given, "filter"))
-                        .addIf(given.path("stale").asBoolean(false), "stale", "")
-                        .addGiven("dc", text(given, "datacenter"));
+                        .addGiven("filter", text(parameters, "filter"))
+                        .addIf(parameters.path("stale").asBoolean(false), "stale", "")
+                        .addGiven("dc", text(parameters, "datacenter"));
         String path =
                 switch (definition.type()) {
-                    case "key" -> UrlQuery.path("/v1/kv/", text(given, "key"));
+                    case "key" -> UrlQuery.path("/v1/kv/", text(parameters, "key"));
                     case "keyprefix" -> {
                         query.add("recurse", "");
-                        yield UrlQuery.path("/v1/kv/", text(given, "prefix"));
+                        yield UrlQuery.path("/v1/kv/", text(parameters, "prefix"));
                     }
                     case "services" -> "/v1/catalog/services";
                     case "nodes" -> "/v1/catalog/nodes";
                     case "service" -> {
-                        tags(given.path("tag")).forEach(tag -> query.add("tag", tag));
-                        query.addIf(given.path("passingonly").asBoolean(false), "passing", "1");
-                        yield UrlQuery.path("/v1/health/service/", text(given, "service"));
+                        tags(parameters.path("tag")).forEach(tag -> query.add("tag", tag));
+                        query.addIf(
+                                parameters.path("passingonly").asBoolean(false), "passing", "1");
+                        yield UrlQuery.path("/v1/health/service/", text(parameters, "service"));
                     }
                     case "checks" ->
-                            given.has("service")
-                                    ? UrlQuery.path("/v1/health/checks/", text(given, "service"))
+                            parameters.has("service")
+                                    ? UrlQuery.path(
+                                            "/v1/health/checks/", text(parameters, "service"))
                                     : UrlQuery.path(
-                                            "/v1/health/state/", given.path("state").asText("any"));
+                                            "/v1/health/state/",
+                                            parameters.path("state").asText("any"));
                     case "event" -> {
-                        query.addGiven("name", text(given, "name"));
+                        query.addGiven("name", text(parameters, "name"));
                         yield "/v1/event/list";
                     }
                     default ->
                             throw new IllegalArgumentException(
                                     "unsupported watch type: " + definition.type());
                 };
-        UnaryOperator<JsonNode> shape =
+        UnaryOperator<JsonNode> transform =
                 switch (definition.type()) {
                     case "key" -> body -> WatchJsonDefaults.pair(body.path(0));
                     case "keyprefix" -> WatchJsonDefaults::pairs;
@@ -64,7 +67,7 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> shape) {
                     case "checks" -> WatchJsonDefaults::checks;
                     default -> body -> body;
                 };
-        return new WatchPlan(definition.type(), path + query.encoded(), shape);
+        return new WatchPlan(definition.type(), path + query.encoded(), transform);
     }
 
     /**
@@ -75,8 +78,8 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> shape) {
         if (index == 0) {
             return target;
         }
-        String sign = target.contains("?") ? "&" : "?";
-        return target + sign + "index=" + Long.toUnsignedString(index);
+        String separator = target.contains("?") ? "&" : "?";
+        return target + separator + "index=" + Long.toUnsignedString(index);
     }
 
     /**
@@ -84,32 +87,33 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> shape) {
      *
      * @throws IOException if the response is an error or is not valid JSON
      */
-    JsonNode result(Answer answer) throws IOException {
-        if (answer.status() == 404 && type.startsWith("key")) {
+    JsonNode result(Answer response) throws IOException {
+        if (response.status() == 404 && type.startsWith("key")) {
             // The key does not exist, or no key has the prefix.
             return NullNode.getInstance();
         }
-        if (answer.status() != 200) {
+        if (response.status() != 200) {
             throw new IOException(
-                    "Unexpected response code: %d (%s)".formatted(answer.status(), answer.text()));
+                    "Unexpected response code: %d (%s)"
+                            .formatted(response.status(), response.text()));
         }
         try {
-            return shape.apply(Json.tree(answer.body()));
+            return transform.apply(Json.tree(response.body()));
         } catch (UncheckedIOException e) {
             throw new IOException("the response is not valid JSON", e);
         }
     }
 
-    private static List<String> tags(JsonNode given) {
+    private static List<String> tags(JsonNode parameters) {
         var tags = new ArrayList<String>();
-        if (given.isTextual()) {
-            tags.add(given.textValue());
+        if (parameters.isTextual()) {
+            tags.add(parameters.textValue());
         }
-        given.forEach(tag -> tags.add(tag.asText()));
+        parameters.forEach(tag -> tags.add(tag.asText()));
         return tags;
     }
 
-    private static String text(ObjectNode given, String name) {
-        return given.path(name).asText("");
+    private static String text(ObjectNode parameters, String name) {
+        return parameters.path(name).asText("");
     }
 }

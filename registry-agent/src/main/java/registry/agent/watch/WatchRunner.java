@@ -27,16 +27,16 @@ import registry.common.tls.ClientTls;
  */
 public final class WatchRunner implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(WatchRunner.class);
-    private static final Duration GOODBYE = Duration.ofSeconds(2);
+    private static final Duration STOP_TIMEOUT = Duration.ofSeconds(2);
 
     private final URI agent;
     private final ClientTls tls;
     private final WatchStore store;
 
     @GuardedBy("this")
-    private List<Running> running = List.of();
+    private List<RunningWatch> running = List.of();
 
-    private record Running(WatchDefinition definition, Thread thread) {}
+    private record RunningWatch(WatchDefinition definition, Thread thread) {}
 
     public WatchRunner(URI agent, ClientTls tls, WatchStore store) {
         this.agent = agent;
@@ -50,9 +50,9 @@ public final class WatchRunner implements AutoCloseable {
      */
     public synchronized void reload(List<WatchDefinition> definitions) {
         var old = new ArrayList<>(running);
-        var next = new ArrayList<Running>();
+        var next = new ArrayList<RunningWatch>();
         for (WatchDefinition definition : definitions) {
-            next.add(take(old, definition));
+            next.add(reuseOrStart(old, definition));
         }
         old.forEach(watch -> watch.thread().interrupt());
         running = List.copyOf(next);
@@ -68,25 +68,25 @@ public final class WatchRunner implements AutoCloseable {
         return UUID.nameUUIDFromBytes(Json.write(definition)).toString();
     }
 
-    private Running take(List<Running> old, WatchDefinition definition) {
-        for (Running watch : old) {
+    private RunningWatch reuseOrStart(List<RunningWatch> old, WatchDefinition definition) {
+        for (RunningWatch watch : old) {
             if (watch.definition().equals(definition)) {
                 old.remove(watch);
                 return watch;
             }
         }
         String key = key(definition);
-        var seen =
+        var state =
                 new WatchState(
                         definition.type(), store.seen(key), saved -> store.saveSeen(key, saved));
         Thread thread =
                 Thread.ofVirtual()
                         .name("watch-" + definition.type())
-                        .start(() -> run(definition, seen));
-        return new Running(definition, thread);
+                        .start(() -> run(definition, state));
+        return new RunningWatch(definition, thread);
     }
 
-    private void run(WatchDefinition definition, WatchState seen) {
+    private void run(WatchDefinition definition, WatchState state) {
         JsonNode parameters = definition.parameters();
         String token = parameters.path("token").asText("");
         Map<String, String> headers = token.isEmpty() ? Map.of() : Map.of("X-Consul-Token", token);
@@ -96,7 +96,7 @@ public final class WatchRunner implements AutoCloseable {
                             definition,
                             client,
                             (index, result) -> handle(definition, handler, index, result),
-                            seen,
+                            state,
                             (e, retry) ->
                                     log.error(
                                             "Watch errored: type={} error=\"{}\" retry={}s",
@@ -150,15 +150,15 @@ public final class WatchRunner implements AutoCloseable {
     /** Stops all watches and waits up to two seconds for each of them to exit. */
     @Override
     public void close() {
-        List<Running> ending;
+        List<RunningWatch> stopping;
         synchronized (this) {
-            ending = running;
+            stopping = running;
             running = List.of();
         }
-        ending.forEach(watch -> watch.thread().interrupt());
+        stopping.forEach(watch -> watch.thread().interrupt());
         try {
-            for (Running watch : ending) {
-                watch.thread().join(GOODBYE);
+            for (RunningWatch watch : stopping) {
+                watch.thread().join(STOP_TIMEOUT);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -26,19 +26,19 @@ final class WatchState {
     /**
      * The watch types whose results do not depend on whether this node has finished registering.
      */
-    private static final Set<String> KEYS = Set.of("key", "keyprefix");
+    private static final Set<String> KV_TYPES = Set.of("key", "keyprefix");
 
     /**
      * The fields that are ignored in comparisons, because they also change when a node registers
      * again with the same data.
      */
-    private static final Set<String> INDEXES = Set.of("CreateIndex", "ModifyIndex");
+    private static final Set<String> INDEX_FIELDS = Set.of("CreateIndex", "ModifyIndex");
 
-    private final boolean events;
+    private final boolean isEventWatch;
     private final Consumer<String> save;
 
     /** The IDs of the events already seen, oldest first. */
-    private final Set<String> ids = new LinkedHashSet<>();
+    private final Set<String> eventIds = new LinkedHashSet<>();
 
     /**
      * The digest of the last handled result, or the event IDs for an event watch. Empty before the
@@ -56,13 +56,13 @@ final class WatchState {
      * @param save the callback that persists the state across restarts
      */
     WatchState(String type, @Nullable String saved, Consumer<String> save) {
-        this.events = type.equals("event");
+        this.isEventWatch = type.equals("event");
         this.save = save;
         this.first = saved == null;
-        this.restored = saved != null && !events && !KEYS.contains(type);
+        this.restored = saved != null && !isEventWatch && !KV_TYPES.contains(type);
         this.digest = saved == null ? "" : saved;
-        if (events && !digest.isEmpty()) {
-            ids.addAll(List.of(digest.split(" ")));
+        if (isEventWatch && !digest.isEmpty()) {
+            eventIds.addAll(List.of(digest.split(" ")));
         }
     }
 
@@ -71,21 +71,21 @@ final class WatchState {
      * watch. Returns null if nothing is new. A new event watch skips its first result, because
      * those events were fired before it started.
      */
-    @Nullable JsonNode newIn(JsonNode result) {
-        if (!events) {
+    @Nullable JsonNode changesIn(JsonNode result) {
+        if (!isEventWatch) {
             boolean same = digest(result).equals(digest);
             restored &= !same;
             return same ? null : result;
         }
-        ArrayNode fresh = JsonNodeFactory.instance.arrayNode();
+        ArrayNode newEvents = JsonNodeFactory.instance.arrayNode();
         result.valueStream()
-                .filter(event -> !ids.contains(event.path("ID").asText()))
-                .forEach(fresh::add);
+                .filter(event -> !eventIds.contains(event.path("ID").asText()))
+                .forEach(newEvents::add);
         if (first) {
-            saw(result);
+            markHandled(result);
             return null;
         }
-        return fresh.isEmpty() ? null : fresh;
+        return newEvents.isEmpty() ? null : newEvents;
     }
 
     /**
@@ -93,21 +93,21 @@ final class WatchState {
      * The difference may only mean that this node has not registered again yet.
      */
     boolean takeRestored() {
-        boolean may = restored;
+        boolean wasRestored = restored;
         restored = false;
-        return may;
+        return wasRestored;
     }
 
     /** Records that the handler has processed a result, and persists the state. */
-    void saw(JsonNode result) {
+    void markHandled(JsonNode result) {
         first = false;
         restored = false;
-        if (events) {
-            result.forEach(event -> ids.add(event.path("ID").asText()));
-            while (ids.size() > MAX_EVENTS) {
-                ids.remove(ids.iterator().next());
+        if (isEventWatch) {
+            result.forEach(event -> eventIds.add(event.path("ID").asText()));
+            while (eventIds.size() > MAX_EVENTS) {
+                eventIds.remove(eventIds.iterator().next());
             }
-            digest = String.join(" ", ids);
+            digest = String.join(" ", eventIds);
         } else {
             digest = digest(result);
         }
@@ -121,8 +121,8 @@ final class WatchState {
     private static JsonNode withoutIndexes(JsonNode result) {
         if (result instanceof ObjectNode object) {
             object.properties()
-                    .removeIf(member ->
-                            INDEXES.contains(member.getKey()) && member.getValue().isNumber());
+                    .removeIf(field ->
+                            INDEX_FIELDS.contains(field.getKey()) && field.getValue().isNumber());
         }
         result.forEach(WatchState::withoutIndexes);
         return result;

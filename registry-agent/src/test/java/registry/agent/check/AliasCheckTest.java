@@ -8,31 +8,31 @@ import registry.api.HealthCheck;
 
 class AliasCheckTest {
     @Test
-    void serviceThatIsNotThereIsCritical() {
-        assertThat(judge("", "nosuch", List.of(), false))
+    void missingServiceIsCritical() {
+        assertThat(evaluate("", "nosuch", List.of(), false))
                 .isEqualTo(CheckResult.critical("Service nosuch could not be found on node "));
     }
 
     @Test
     void serviceWithoutChecksPasses() {
-        assertThat(judge("", "web", List.of(check("db", "critical")), true))
+        assertThat(evaluate("", "web", List.of(check("db", "critical")), true))
                 .isEqualTo(CheckResult.passing("No checks found."));
     }
 
     @Test
-    void worstCheckOfTheServiceOrItsNodeCounts() {
+    void reportsWorstCheckOfServiceOrNode() {
         var passing = check("web", "passing");
         var warning = check("web", "warning");
         var critical = check("", "critical");
 
-        assertThat(judge("n", "web", List.of(passing), true))
+        assertThat(evaluate("n", "web", List.of(passing), true))
                 .isEqualTo(CheckResult.passing("All checks passing."));
-        assertThat(judge("n", "web", List.of(warning, passing), true))
+        assertThat(evaluate("n", "web", List.of(warning, passing), true))
                 .isEqualTo(CheckResult.warning("Aliased check \"name\" failing: out"));
-        assertThat(judge("n", "web", List.of(warning, critical, warning), true).status())
+        assertThat(evaluate("n", "web", List.of(warning, critical, warning), true).status())
                 .isEqualTo("critical");
         assertThat(
-                        judge(
+                        evaluate(
                                         "n",
                                         "",
                                         List.of(check("web", "critical"), check("", "warning")),
@@ -53,8 +53,8 @@ class AliasCheckTest {
         });
     }
 
-    private static CheckResult judge(
+    private static CheckResult evaluate(
             String node, String service, List<HealthCheck> checks, boolean exists) {
-        return AliasCheck.judge(node, service, checks, exists, _ -> true);
+        return AliasCheck.evaluate(node, service, checks, exists, _ -> true);
     }
 }

@@ -27,7 +27,7 @@ class CheckKindTest {
                 "{'Interval':'1s','DockerContainerID':'a','H2PING':'a'}|h2ping",
                 "{'Interval':'1s','OSService':'a'}|os_service",
             })
-    void theFirstKindThatADefinitionAsksForCounts(String definition, String type) {
+    void selectsFirstMatchingType(String definition, String type) {
         byte[] json = definition.replace('\'', '"').getBytes(UTF_8);
 
         assertThat(CheckKind.typeOf(Json.read(json, HealthCheckDefinition.class))).isEqualTo(type);

@@ -32,7 +32,7 @@ class CheckSchedulerTest {
     @TempDir Path dir;
 
     @Test
-    void firstRunIsSoonAndOthersFollow() throws Exception {
+    void runsCheckPromptlyAndRepeatedly() throws Exception {
         scheduler.start(
                 Checks.script("a", Duration.ofMillis(100), "echo hi"),
                 false,
@@ -44,7 +44,7 @@ class CheckSchedulerTest {
     }
 
     @Test
-    void checkCanBeRunBeforeItsTime() throws Exception {
+    void runNowTriggersEarlyRun() throws Exception {
         CheckScheduler.Job job =
                 scheduler.start(Checks.script("a", MINUTE, "true"), false, servers, results::add);
         assertThat(results.poll(20, SECONDS)).isNotNull();
@@ -54,7 +54,7 @@ class CheckSchedulerTest {
     }
 
     @Test
-    void runThatIsAskedForDuringAnotherOneFollowsIt() {
+    void runNowDuringRunTriggersAnotherRun() {
         var job = new AtomicReference<CheckScheduler.Job>();
         job.set(
                 scheduler.start(
@@ -72,26 +72,26 @@ class CheckSchedulerTest {
     }
 
     @Test
-    void firstRunsOfManyChecksAreSpread() {
-        var pauses = new ArrayList<Duration>();
+    void addsJitterToFirstRunsOfManyChecks() {
+        var delays = new ArrayList<Duration>();
         for (int others = 0; others < 1000; others++) {
-            pauses.add(scheduler.firstPause(others, MINUTE));
+            delays.add(scheduler.initialDelay(others, MINUTE));
         }
 
-        assertThat(pauses.subList(0, 50))
-                .allMatch(pause -> pause.compareTo(Duration.ofMillis(100)) < 0);
-        assertThat(pauses).allMatch(pause -> pause.compareTo(Duration.ofSeconds(2)) < 0);
-        assertThat(pauses)
-                .filteredOn(pause -> pause.compareTo(Duration.ofMillis(500)) > 0)
+        assertThat(delays.subList(0, 50))
+                .allMatch(delay -> delay.compareTo(Duration.ofMillis(100)) < 0);
+        assertThat(delays).allMatch(delay -> delay.compareTo(Duration.ofSeconds(2)) < 0);
+        assertThat(delays)
+                .filteredOn(delay -> delay.compareTo(Duration.ofMillis(500)) > 0)
                 .hasSizeGreaterThan(250);
-        assertThat(scheduler.firstPause(1_000_000, MINUTE)).isLessThan(MINUTE);
+        assertThat(scheduler.initialDelay(1_000_000, MINUTE)).isLessThan(MINUTE);
     }
 
     @Test
-    void resultCountsWhenItHasComeOftenEnough() throws Exception {
+    void reportsResultOnlyAfterThresholdIsReached() throws Exception {
         Path exit = Files.writeString(dir.resolve("exit"), "2");
         CheckScheduler.Job job =
-                scheduler.start(counting(exit, 3, 0, 2), false, servers, results::add);
+                scheduler.start(countingCheck(exit, 3, 0, 2), false, servers, results::add);
         awaitRuns(1);
         job.runNow();
         assertThat(results.poll(20, SECONDS)).isEqualTo(CheckResult.critical("2\n"));
@@ -105,10 +105,10 @@ class CheckSchedulerTest {
     }
 
     @Test
-    void firstFailuresMayBeWarnings() throws Exception {
+    void reportsWarningBeforeCriticalThreshold() throws Exception {
         Path exit = Files.writeString(dir.resolve("exit"), "2");
         CheckScheduler.Job job =
-                scheduler.start(counting(exit, 0, 2, 3), false, servers, results::add);
+                scheduler.start(countingCheck(exit, 0, 2, 3), false, servers, results::add);
         awaitRuns(1);
         job.runNow();
         assertThat(results.poll(20, SECONDS)).isEqualTo(CheckResult.warning("2\n"));
@@ -117,7 +117,7 @@ class CheckSchedulerTest {
     }
 
     /** Returns a script check whose output is the number of times that it has run. */
-    private CheckDefinition counting(Path exit, int successes, int warnings, int failures) {
+    private CheckDefinition countingCheck(Path exit, int successes, int warnings, int failures) {
         String script = "echo run >>%1$s; wc -l <%1$s; exit $(cat %2$s)";
         return Checks.script(
                 "a",
@@ -157,13 +157,13 @@ class CheckSchedulerTest {
     /** A check type that exists only in this test. */
     record EchoCheck(String echo, boolean echoTwice) implements Check {
         @Override
-        public CheckResult run(Context with) {
+        public CheckResult run(Context context) {
             return CheckResult.passing(echoTwice ? echo + echo : echo);
         }
     }
 
     @Test
-    void aKindOfCheckIsAClassAndAnEntry() throws Exception {
+    void runsCustomCheckType() throws Exception {
         CheckDefinition definition =
                 Json.read(
                         """
@@ -180,7 +180,7 @@ class CheckSchedulerTest {
 
     record BrokenCheck(String broken) implements Check {
         @Override
-        public CheckResult run(Context with) {
+        public CheckResult run(Context context) {
             if (broken.equals("error")) {
                 throw new NoClassDefFoundError(broken);
             }

@@ -12,14 +12,13 @@ public final class Checks {
     private Checks() {}
 
     /** Returns a check whose JSON fields are set by {@code fields}. */
-    public static CheckDefinition check(String id, Consumer<ObjectNode> members) {
+    public static CheckDefinition check(String id, Consumer<ObjectNode> fields) {
         return Json.of(
-                CheckDefinition.class,
-                check -> members.accept(check.put("ID", id).put("Name", id)));
+                CheckDefinition.class, check -> fields.accept(check.put("ID", id).put("Name", id)));
     }
 
-    private static CheckDefinition ttl(String id, Duration ttl, Consumer<ObjectNode> members) {
-        return check(id, check -> members.accept(check.putPOJO("TTL", ttl)));
+    private static CheckDefinition ttl(String id, Duration ttl, Consumer<ObjectNode> fields) {
+        return check(id, check -> fields.accept(check.putPOJO("TTL", ttl)));
     }
 
     public static CheckDefinition ttl(String id, Duration ttl) {
@@ -43,11 +42,11 @@ public final class Checks {
     }
 
     static CheckDefinition script(
-            String id, Duration interval, String script, Consumer<ObjectNode> members) {
+            String id, Duration interval, String script, Consumer<ObjectNode> fields) {
         return check(
                 id,
                 check ->
-                        members.accept(
+                        fields.accept(
                                 check.putPOJO("Args", List.of("/bin/sh", "-c", script))
                                         .putPOJO("Interval", interval)));
     }
@@ -66,6 +65,6 @@ public final class Checks {
 
     /** Returns a copy of a check that is attached to an existing service. */
     public static CheckDefinition onService(CheckDefinition check, String serviceId) {
-        return check.as(check.id(), check.name(), serviceId);
+        return check.withIdentity(check.id(), check.name(), serviceId);
     }
 }

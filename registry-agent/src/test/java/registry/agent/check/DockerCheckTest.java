@@ -29,26 +29,29 @@ class DockerCheckTest {
         engine.createContext(
                 "/containers/up/exec",
                 call -> {
-                    var program = Json.tree(call.getRequestBody().readAllBytes());
-                    boolean isRight =
+                    var execConfig = Json.tree(call.getRequestBody().readAllBytes());
+                    boolean isValid =
                             call.getRequestHeaders()
                                             .get("Content-Type")
                                             .equals(List.of("application/json"))
-                                    && program.path("Cmd").toString().equals("[\"check\",\"all\"]");
-                    answer(call, isRight ? 201 : 400, "{\"Id\":\"e1\"}");
+                                    && execConfig
+                                            .path("Cmd")
+                                            .toString()
+                                            .equals("[\"check\",\"all\"]");
+                    respond(call, isValid ? 201 : 400, "{\"Id\":\"e1\"}");
                 });
         engine.createContext(
                 "/containers/stopped/exec",
-                call -> answer(call, 409, "{\"message\":\"is not running\"}"));
+                call -> respond(call, 409, "{\"message\":\"is not running\"}"));
         engine.createContext(
                 "/exec/e1/start",
                 call ->
-                        answer(
+                        respond(
                                 call,
                                 200,
                                 "\1\0\0\0\0\0\0\5memor\2\0\0\0\0\0\0\0\1\0\0\0\0\0\0\6y full"));
         engine.createContext(
-                "/exec/e1/json", call -> answer(call, 200, "{\"ExitCode\":" + exit + "}"));
+                "/exec/e1/json", call -> respond(call, 200, "{\"ExitCode\":" + exit + "}"));
         engine.start();
     }
 
@@ -57,7 +60,7 @@ class DockerCheckTest {
         engine.stop(0);
     }
 
-    private static void answer(HttpExchange call, int status, String body) throws IOException {
+    private static void respond(HttpExchange call, int status, String body) throws IOException {
         try (call) {
             call.sendResponseHeaders(status, body.length());
             call.getResponseBody().write(body.getBytes(UTF_8));
@@ -78,7 +81,7 @@ class DockerCheckTest {
     }
 
     @Test
-    void theProgramsExitStatusCounts() throws Exception {
+    void exitStatusDeterminesResult() throws Exception {
         assertThat(run("up")).isEqualTo(CheckResult.passing("memory full"));
         exit = 1;
         assertThat(run("up")).isEqualTo(CheckResult.warning("memory full"));
@@ -87,7 +90,7 @@ class DockerCheckTest {
     }
 
     @Test
-    void aContainerThatIsStoppedOrGoneIsCritical() throws Exception {
+    void stoppedOrMissingContainerIsCritical() throws Exception {
         CheckResult stopped = run("stopped");
         assertThat(stopped.status()).isEqualTo("critical");
         assertThat(stopped.output()).contains("409", "is not running");

@@ -40,7 +40,7 @@ class GrpcCheckTest {
 
     @AutoClose private ServerSocket server;
     private String address;
-    private volatile String asked = "";
+    private volatile String received = "";
 
     @BeforeEach
     void open() throws IOException {
@@ -59,7 +59,8 @@ class GrpcCheckTest {
         "01000000020801, critical, exactly one uncompressed message",
         "0000000002080100000000020801, critical, exactly one uncompressed message"
     })
-    void servingStatusIsTheResult(String message, String status, String word) throws Exception {
+    void servingStatusDeterminesResult(String message, String status, String expectedOutput)
+            throws Exception {
         serve(
                 SETTINGS
                         + frame(6, 0, 0, "0102030405060708")
@@ -70,8 +71,8 @@ class GrpcCheckTest {
         CheckResult result = check(address + "/web");
 
         assertThat(result.status()).isEqualTo(status);
-        assertThat(result.output()).contains(word).contains(address + "/web");
-        assertThat(asked).endsWith("\n\u0003web");
+        assertThat(result.output()).contains(expectedOutput).contains(address + "/web");
+        assertThat(received).endsWith("\n\u0003web");
     }
 
     static Stream<Arguments> healthyResponses() {
@@ -143,7 +144,7 @@ class GrpcCheckTest {
     }
 
     @Test
-    void whoeverSpeaksSomethingElseIsCritical() throws Exception {
+    void nonHttp2ServerIsCritical() throws Exception {
         serve(
                 HexFormat.of()
                         .formatHex(
@@ -153,7 +154,7 @@ class GrpcCheckTest {
     }
 
     @Test
-    void silenceAndAbsenceAreCritical() throws Exception {
+    void reportsTimeoutAndRefusedConnection() throws Exception {
         assertThat(
                         new GrpcCheck(address, false)
                                 .run(Checks.context(null, Duration.ofMillis(300), 4096))
@@ -164,7 +165,7 @@ class GrpcCheckTest {
     }
 
     @Test
-    void pingIsAnsweredWithAPing() throws Exception {
+    void h2pingPassesOnlyWhenPingIsAcknowledged() throws Exception {
         serve(frame(4, 0, 0, "") + frame(6, 0, 0, "0102030405060708") + frame(6, 1, 0, PING));
         assertThat(ping()).isEqualTo(CheckResult.passing("HTTP2 ping was successful"));
 
@@ -205,21 +206,21 @@ class GrpcCheckTest {
 
     private static String frame(int type, int flags, int stream, String payloadHex) {
         int length = payloadHex.length() / 2;
-        ByteBuffer head =
+        ByteBuffer header =
                 ByteBuffer.allocate(9)
                         .put((byte) 0)
                         .putShort((short) length)
                         .put((byte) type)
                         .put((byte) flags)
                         .putInt(stream);
-        return HexFormat.of().formatHex(head.array()) + payloadHex;
+        return HexFormat.of().formatHex(header.array()) + payloadHex;
     }
 
     /**
      * Accepts a connection, reads up to the first DATA or PING frame, and responds with the given
      * bytes.
      */
-    private void serve(String answerHex) {
+    private void serve(String responseHex) {
         Thread.ofVirtual()
                 .start(() -> {
                     try (Socket socket = server.accept();
@@ -235,8 +236,8 @@ class GrpcCheckTest {
                             all.append(
                                     new String(in.readNBytes(length), StandardCharsets.ISO_8859_1));
                         }
-                        asked = all.toString();
-                        out.write(HexFormat.of().parseHex(answerHex));
+                        received = all.toString();
+                        out.write(HexFormat.of().parseHex(responseHex));
                         out.flush();
                         in.readAllBytes();
                     } catch (IOException e) {

@@ -38,7 +38,8 @@ import registry.common.tls.ClientTls;
 class HttpCheckTest {
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
     private static final CheckTls.Options VERIFY = new CheckTls.Options(ClientTls.DEFAULT, "");
-    private static final CheckTls.Options BLIND = new CheckTls.Options(ClientTls.ANY_PEER, "");
+    private static final CheckTls.Options SKIP_VERIFY =
+            new CheckTls.Options(ClientTls.ANY_PEER, "");
     private static final Check.Context CONTEXT =
             Checks.context(VERIFY, Duration.ofSeconds(5), 4096);
 
@@ -52,7 +53,7 @@ class HttpCheckTest {
         server.createContext(
                 "/status/",
                 exchange ->
-                        answer(
+                        respond(
                                 exchange,
                                 Integer.parseInt(exchange.getRequestURI().getPath().substring(8)),
                                 "hello"));
@@ -63,7 +64,7 @@ class HttpCheckTest {
                             new String(
                                     exchange.getRequestBody().readAllBytes(),
                                     StandardCharsets.UTF_8);
-                    answer(
+                    respond(
                             exchange,
                             200,
                             exchange.getRequestMethod()
@@ -86,9 +87,9 @@ class HttpCheckTest {
                     int left = Integer.parseInt(exchange.getRequestURI().getPath().substring(4));
                     exchange.getResponseHeaders()
                             .add("Location", left == 0 ? "/echo" : "/to/" + (left - 1));
-                    answer(exchange, exchange.getRequestURI().getQuery() == null ? 302 : 307, "");
+                    respond(exchange, exchange.getRequestURI().getQuery() == null ? 302 : 307, "");
                 });
-        server.createContext("/long", exchange -> answer(exchange, 200, "a".repeat(5000) + "z"));
+        server.createContext("/long", exchange -> respond(exchange, 200, "a".repeat(5000) + "z"));
         server.start();
     }
 
@@ -97,7 +98,7 @@ class HttpCheckTest {
         server.stop(0);
     }
 
-    private static void answer(HttpExchange exchange, int code, String body) throws IOException {
+    private static void respond(HttpExchange exchange, int code, String body) throws IOException {
         byte[] bytes = body.getBytes(StandardCharsets.UTF_8);
         boolean none = code == 204 || bytes.length == 0;
         exchange.sendResponseHeaders(code, none ? -1 : bytes.length);
@@ -116,7 +117,7 @@ class HttpCheckTest {
         "429,warning",
         "500,critical"
     })
-    void statusIsTheResult(int code, String status) throws Exception {
+    void statusCodeDeterminesResult(int code, String status) throws Exception {
         assertThat(get(base + "/status/" + code).status()).isEqualTo(status);
     }
 
@@ -130,21 +131,22 @@ class HttpCheckTest {
                 "http://100.100.100.200/latest/meta-data",
                 "/metadata"
             })
-    void theMetadataOfACloudAreOutOfReachOfConfinedChecks(String url) throws Exception {
+    void restrictedCheckCannotReachCloudMetadata(String url) throws Exception {
         server.createContext(
                 "/metadata",
                 exchange -> {
                     exchange.getResponseHeaders().add("Location", "http://169.254.169.254/");
-                    answer(exchange, 302, "");
+                    respond(exchange, 302, "");
                 });
         String from = url.startsWith("/") ? base + url : url;
         HttpCheck check = check(from, "GET", Map.of(), "");
-        assertThat(TcpDialer.confined(check, CONTEXT).output()).contains("is a link-local address");
+        assertThat(TcpDialer.runRestricted(check, CONTEXT).output())
+                .contains("is a link-local address");
         assertThat(check.run(CONTEXT).output()).doesNotContain("link-local");
     }
 
     @Test
-    void outputNamesStatusAndBody() throws Exception {
+    void outputContainsStatusAndBody() throws Exception {
         String url = base + "/status/200";
 
         assertThat(get(url).output()).isEqualTo("HTTP GET " + url + ": 200 OK Output: hello");
@@ -170,7 +172,7 @@ class HttpCheckTest {
     }
 
     @Test
-    void redirectsAreFollowedTenTimes() throws Exception {
+    void followsAtMostTenRedirects() throws Exception {
         assertThat(get(base + "/to/9").status()).isEqualTo("passing");
 
         CheckResult tooMany = get(base + "/to/10");
@@ -196,7 +198,7 @@ class HttpCheckTest {
         server.createContext(
                 "/credentials",
                 exchange ->
-                        answer(
+                        respond(
                                 exchange,
                                 200,
                                 "" + exchange.getRequestHeaders().get("Authorization")));
@@ -212,7 +214,7 @@ class HttpCheckTest {
                 path,
                 exchange -> {
                     exchange.getResponseHeaders().add("Location", location);
-                    answer(exchange, 302, "");
+                    respond(exchange, 302, "");
                 });
     }
 
@@ -264,7 +266,7 @@ class HttpCheckTest {
             String url = "socks5://" + userInfo + "127.0.0.1:" + proxy.getLocalPort();
 
             assertThat(
-                            ask(
+                            send(
                                             "http://" + host + ":81/echo",
                                             ProxyEnvironment.of(Map.of("HTTP_PROXY", url)))
                                     .body())
@@ -274,7 +276,7 @@ class HttpCheckTest {
     }
 
     @Test
-    void redirectIsTheAnswerWhenNoneIsToBeFollowed() throws Exception {
+    void redirectIsCriticalWhenRedirectsAreDisabled() throws Exception {
         String url = base + "/to/0";
 
         assertThat(
@@ -298,16 +300,17 @@ class HttpCheckTest {
                 "HTTP://localhost:PORT/echo?x={a}|GET /echo?x={a} localhost:PORT",
                 "http://127.0.0.1:PORT/echo/{a}^<b> c | GET /echo/%7Ba%7D%5E%3Cb%3E%20c 127.0.0.1:PORT",
             })
-    void urlsAreTakenAsGoTakesThem(String url, String sent) throws Exception {
+    void parsesUrlsLikeGo(String url, String sent) throws Exception {
         String port;
         var request = new java.util.concurrent.CompletableFuture<String>();
         try (var raw = new ServerSocket(0, 10, LOOPBACK)) {
             Thread.ofVirtual()
                     .start(() -> {
                         try (Socket socket = raw.accept()) {
-                            byte[] head = new byte[4096];
-                            int length = socket.getInputStream().read(head);
-                            request.complete(new String(head, 0, length, StandardCharsets.UTF_8));
+                            byte[] requestBytes = new byte[4096];
+                            int length = socket.getInputStream().read(requestBytes);
+                            request.complete(
+                                    new String(requestBytes, 0, length, StandardCharsets.UTF_8));
                             socket.getOutputStream()
                                     .write(
                                             "HTTP/1.1 204 OK\r\n\r\n"
@@ -336,12 +339,12 @@ class HttpCheckTest {
                 "http://127.1/ | Get \"http://127.1/\": dial tcp: lookup 127.1: no such host",
                 "http:///x | Get \"http:///x\": http: no Host in request URL"
             })
-    void failuresReadAsGosDo(String url, String output) throws Exception {
+    void reportsInvalidUrlsWithGoMessages(String url, String output) throws Exception {
         assertThat(get(url)).isEqualTo(CheckResult.critical(output));
     }
 
     @Test
-    void redirectOfAPostBecomesAGetUnlessToldOtherwise() throws Exception {
+    void postBecomesGetAfter302ButNotAfter307() throws Exception {
         assertThat(check(base + "/to/0", "POST", Map.of(), "q").run(CONTEXT).output())
                 .contains("Output: GET /echo")
                 .doesNotEndWith("q");
@@ -351,12 +354,12 @@ class HttpCheckTest {
     }
 
     @Test
-    void redirectToAnotherKindOfUrlIsCritical() throws Exception {
+    void redirectToUnsupportedSchemeIsCritical() throws Exception {
         server.createContext(
                 "/file",
                 exchange -> {
                     exchange.getResponseHeaders().add("Location", "file:///etc/passwd");
-                    answer(exchange, 302, "");
+                    respond(exchange, 302, "");
                 });
 
         assertThat(get(base + "/file"))
@@ -366,7 +369,7 @@ class HttpCheckTest {
     }
 
     @Test
-    void tailOfALongBodyIsKept() throws Exception {
+    void keepsTailOfLongBody() throws Exception {
         var check = new HttpCheck(base + "/long", "", Map.of(), "", false);
 
         assertThat(check.run(Checks.context(VERIFY, Duration.ofSeconds(5), 10)).output())
@@ -374,7 +377,7 @@ class HttpCheckTest {
     }
 
     @Test
-    void nobodyListeningIsCritical() throws Exception {
+    void refusedConnectionIsCritical() throws Exception {
         int port = freePort();
         String url = "http://127.0.0.1:" + port + "/";
 
@@ -389,7 +392,7 @@ class HttpCheckTest {
     }
 
     @Test
-    void serverThatSaysNothingTimesOut() throws Exception {
+    void timesOutWhenServerDoesNotRespond() throws Exception {
         try (var silent = new ServerSocket(0, 10, LOOPBACK)) {
             String url = "http://127.0.0.1:" + silent.getLocalPort() + "/";
 
@@ -408,10 +411,10 @@ class HttpCheckTest {
 
     /** A camera stream or an event stream has an endless body. */
     @Test
-    void theStatusCountsThoughTheBodyNeverEnds() throws Exception {
+    void usesStatusWhenBodyNeverEnds() throws Exception {
         try (var drip = new ServerSocket(0, 10, LOOPBACK)) {
             Thread.ofVirtual().start(() -> drip(drip));
-            long begun = System.nanoTime();
+            long startNanos = System.nanoTime();
 
             CheckResult result =
                     new HttpCheck(
@@ -424,13 +427,13 @@ class HttpCheckTest {
 
             assertThat(result.status()).isEqualTo("passing");
             assertThat(result.output()).contains("200 OK Output: xx");
-            assertThat(Duration.ofNanos(System.nanoTime() - begun))
+            assertThat(Duration.ofNanos(System.nanoTime() - startNanos))
                     .isLessThan(Duration.ofSeconds(3));
         }
     }
 
     @Test
-    void serverThatReadsNothingTimesOut() throws Exception {
+    void timesOutWhenServerDoesNotRead() throws Exception {
         try (var server = new ServerSocket(0, 10, LOOPBACK)) {
             CheckResult result =
                     new HttpCheck(
@@ -472,7 +475,7 @@ class HttpCheckTest {
                 "HTTP/1.1 200 OK\\r\\nContent-Length: 9\\r\\n\\r\\nshort | 200 OK Output: short",
                 "HTTP/1.1 200 OK\\r\\nTransfer-Encoding: chunked\\r\\n\\r\\nnope\\r\\n | '200 OK Output: '",
             })
-    void answersOfAllSortsAreUnderstood(String answer, String end) throws Exception {
+    void handlesUnusualAndMalformedResponses(String response, String end) throws Exception {
         try (var raw = new ServerSocket(0, 10, LOOPBACK)) {
             Thread.ofVirtual()
                     .start(() -> {
@@ -480,7 +483,7 @@ class HttpCheckTest {
                             assertThat(socket.getInputStream().read(new byte[4096])).isPositive();
                             socket.getOutputStream()
                                     .write(
-                                            answer.replace("\\r", "\r")
+                                            response.replace("\\r", "\r")
                                                     .replace("\\n", "\n")
                                                     .getBytes(StandardCharsets.ISO_8859_1));
                         } catch (IOException e) {
@@ -493,7 +496,7 @@ class HttpCheckTest {
     }
 
     @Test
-    void nothingBeginsALineOfItsOwn() throws Exception {
+    void rejectsLineBreaksInHeadersAndMethod() throws Exception {
         String url = base + "/echo";
 
         assertThat(check(url, "GET", Map.of("X", List.of("a\r\nX: b")), "").run(CONTEXT))
@@ -509,7 +512,7 @@ class HttpCheckTest {
     }
 
     @Test
-    void aPasswordIsNotShown() throws Exception {
+    void redactsPasswordInOutput() throws Exception {
         String hidden = base.replace("//", "//user:***@") + "/echo";
 
         assertThat(get(hidden.replace("***", "secret")).output()).startsWith("HTTP GET " + hidden);
@@ -524,7 +527,7 @@ class HttpCheckTest {
     void unknownCertificateIsCriticalUnlessSkipped(@TempDir Path dir) throws Exception {
         HttpsServer tls = HttpsServer.create(new InetSocketAddress(LOOPBACK, 0), 0);
         tls.setHttpsConfigurator(new HttpsConfigurator(selfSigned(dir)));
-        tls.createContext("/", exchange -> answer(exchange, 200, "secret"));
+        tls.createContext("/", exchange -> respond(exchange, 200, "secret"));
         tls.start();
         try {
             String url = "https://127.0.0.1:" + tls.getAddress().getPort() + "/";
@@ -532,32 +535,32 @@ class HttpCheckTest {
             assertThat(get(url).status()).isEqualTo("critical");
             assertThat(
                             new HttpCheck(url, "", Map.of(), "", false)
-                                    .run(Checks.context(BLIND, Duration.ofSeconds(5), 4096)))
+                                    .run(Checks.context(SKIP_VERIFY, Duration.ofSeconds(5), 4096)))
                     .isEqualTo(CheckResult.passing("HTTP GET " + url + ": 200 OK Output: secret"));
         } finally {
             tls.stop(0);
         }
     }
 
-    private static registry.agent.check.HttpCheckClient.Answer ask(
+    private static registry.agent.check.HttpCheckClient.Response send(
             String url, ProxyEnvironment proxies) throws Exception {
         return new registry.agent.check.HttpCheckClient(
                         GoUrl.parse(url),
                         "GET",
                         Map.of(),
                         "",
-                        BLIND,
+                        SKIP_VERIFY,
                         System.nanoTime() + Duration.ofSeconds(20).toNanos(),
                         4096)
                 .run(proxies);
     }
 
     @Test
-    void aProxyIsToldWhatToAsk() throws Exception {
+    void sendsAbsoluteUrlAndCredentialsToProxy() throws Exception {
         server.createContext(
                 "/proxied",
                 exchange ->
-                        answer(
+                        respond(
                                 exchange,
                                 200,
                                 exchange.getRequestURI()
@@ -567,7 +570,7 @@ class HttpCheckTest {
                                         + exchange.getRequestHeaders()
                                                 .getFirst("Proxy-Authorization")));
         var proxies = ProxyEnvironment.of(Map.of("http_proxy", base.replace("//", "//u:p@")));
-        assertThat(ask("http://far.example:81/proxied?a", proxies).body())
+        assertThat(send("http://far.example:81/proxied?a", proxies).body())
                 .isEqualTo("http://far.example:81/proxied?a far.example:81 Basic dTpw");
     }
 
@@ -575,29 +578,31 @@ class HttpCheckTest {
      * The proxy sees the server's name in the CONNECT request, and only encrypted data after that.
      */
     @Test
-    void aProxyPassesTlsOn(@TempDir Path dir) throws Exception {
+    void tunnelsHttpsThroughProxy(@TempDir Path dir) throws Exception {
         HttpsServer tls = HttpsServer.create(new InetSocketAddress(LOOPBACK, 0), 0);
         tls.setHttpsConfigurator(new HttpsConfigurator(selfSigned(dir)));
-        tls.createContext("/", exchange -> answer(exchange, 200, "secret"));
+        tls.createContext("/", exchange -> respond(exchange, 200, "secret"));
         tls.start();
         try (var proxy = new ServerSocket(0, 1, LOOPBACK)) {
-            var asked = new CompletableFuture<String>();
+            var connectRequest = new CompletableFuture<String>();
             Thread.startVirtualThread(() -> {
                 try (Socket client = proxy.accept();
-                        Socket far = new Socket(LOOPBACK, tls.getAddress().getPort())) {
-                    byte[] head = new byte[1000];
-                    asked.complete(new String(head, 0, client.getInputStream().read(head)));
+                        Socket upstream = new Socket(LOOPBACK, tls.getAddress().getPort())) {
+                    byte[] requestBytes = new byte[1000];
+                    connectRequest.complete(
+                            new String(
+                                    requestBytes, 0, client.getInputStream().read(requestBytes)));
                     client.getOutputStream().write("HTTP/1.1 200 OK\r\n\r\n".getBytes());
-                    Thread.startVirtualThread(() -> copy(far, client));
-                    copy(client, far);
+                    Thread.startVirtualThread(() -> copy(upstream, client));
+                    copy(client, upstream);
                 } catch (IOException e) {
-                    asked.completeExceptionally(e);
+                    connectRequest.completeExceptionally(e);
                 }
             });
             var proxies =
                     ProxyEnvironment.of(Map.of("https_proxy", "127.0.0.1:" + proxy.getLocalPort()));
-            assertThat(ask("https://far.example/x", proxies).body()).isEqualTo("secret");
-            assertThat(asked.get())
+            assertThat(send("https://far.example/x", proxies).body()).isEqualTo("secret");
+            assertThat(connectRequest.get())
                     .isEqualTo("CONNECT far.example:443 HTTP/1.1\r\nHost: far.example:443\r\n\r\n");
         } finally {
             tls.stop(0);

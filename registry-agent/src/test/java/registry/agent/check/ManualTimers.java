@@ -14,7 +14,7 @@ public final class ManualTimers implements Timers {
     private final PriorityQueue<Pending> pending =
             new PriorityQueue<>((a, b) ->
                     a.at != b.at ? Long.compare(a.at, b.at) : Long.compare(a.number, b.number));
-    private final Instant begin = Instant.parse("2026-03-01T10:00:00Z");
+    private final Instant startTime = Instant.parse("2026-03-01T10:00:00Z");
     private long nanos;
     private long number;
 
@@ -25,16 +25,16 @@ public final class ManualTimers implements Timers {
 
     @Override
     public synchronized Instant now() {
-        return begin.plusNanos(nanos);
+        return startTime.plusNanos(nanos);
     }
 
     @Override
     public synchronized Timer after(Duration delay, Runnable task) {
-        var one = new Pending(nanos + delay.toNanos(), number++, task);
-        pending.add(one);
+        var timer = new Pending(nanos + delay.toNanos(), number++, task);
+        pending.add(timer);
         return () -> {
             synchronized (this) {
-                pending.remove(one);
+                pending.remove(timer);
             }
         };
     }

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class OutputTailTest {
     @Test
-    void keepsTheLastBytesHoweverTheyCome() {
+    void keepsLastBytesRegardlessOfChunkSizes() {
         long seed = Long.getLong("registry.seed", 1);
         var random = new SplittableRandom(seed);
         for (int round = 0; round < 500; round++) {
@@ -30,7 +30,7 @@ class OutputTailTest {
     }
 
     @Test
-    void characterCutInHalfIsDropped() {
+    void dropsPartialLeadingCharacter() {
         var outputTail = new OutputTail(4);
         byte[] text = "xé€".getBytes(StandardCharsets.UTF_8);
         outputTail.write(text, text.length);

@@ -10,7 +10,7 @@ import registry.common.net.GoUrl;
 
 /** Tests that the proxy variables are interpreted as Go interprets them. */
 class ProxyEnvironmentTest {
-    private static boolean isDirect(String exceptions, String url) {
+    private static boolean isDirect(String noProxy, String url) {
         return ProxyEnvironment.of(
                                 Map.of(
                                         "http_proxy",
@@ -18,8 +18,8 @@ class ProxyEnvironmentTest {
                                         "HTTPS_PROXY",
                                         "http://proxy:3128",
                                         "no_proxy",
-                                        exceptions))
-                        .towards(GoUrl.parse(url))
+                                        noProxy))
+                        .proxyFor(GoUrl.parse(url))
                 == null;
     }
 
@@ -44,8 +44,8 @@ class ProxyEnvironmentTest {
                 "fd00::1|http://[fd00::1]/",
                 "[fd00::1]:80|http://[fd00::1]/"
             })
-    void theseAreAskedDirectly(String exceptions, String url) {
-        assertThat(isDirect(exceptions, url)).isTrue();
+    void bypassesProxyForLoopbackAndNoProxyMatches(String noProxy, String url) {
+        assertThat(isDirect(noProxy, url)).isTrue();
     }
 
     @ParameterizedTest
@@ -61,16 +61,16 @@ class ProxyEnvironmentTest {
                 "10.0.0.0/8|http://a.example/",
                 "10.0.0.0/99, a b, :80|http://10.0.0.1/"
             })
-    void theseAreAskedThroughTheProxy(String exceptions, String url) {
-        assertThat(isDirect(exceptions, url)).isFalse();
+    void usesProxyWhenNoProxyDoesNotMatch(String noProxy, String url) {
+        assertThat(isDirect(noProxy, url)).isFalse();
     }
 
     @Test
-    void capitalsComeFirstAndWithoutAVariableThereIsNone() {
+    void prefersUppercaseVariableAndUsesNoProxyWhenUnset() {
         var proxies =
                 ProxyEnvironment.of(
                         Map.of("HTTP_PROXY", "http://one:1", "http_proxy", "http://two"));
-        assertThat(proxies.towards(GoUrl.parse("http://a")).authority()).isEqualTo("one:1");
-        assertThat(proxies.towards(GoUrl.parse("https://a"))).isNull();
+        assertThat(proxies.proxyFor(GoUrl.parse("http://a")).authority()).isEqualTo("one:1");
+        assertThat(proxies.proxyFor(GoUrl.parse("https://a"))).isNull();
     }
 }

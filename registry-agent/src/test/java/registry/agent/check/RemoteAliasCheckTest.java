@@ -20,7 +20,7 @@ class RemoteAliasCheckTest {
             new CheckScheduler(CheckKind.ALL, new SplittableRandom(1), 4096, TlsFiles.NONE);
 
     @Test
-    void followsAServiceOfAnotherNode() throws Exception {
+    void mirrorsServiceOnAnotherNode() throws Exception {
         CheckScheduler.Job job =
                 scheduler.start(Checks.alias("al", "n2", "web"), false, servers, results::add);
         try {

@@ -19,18 +19,18 @@ class ScriptCheckTest {
 
     @ParameterizedTest
     @CsvSource({"0,passing", "1,warning", "2,critical", "127,critical"})
-    void exitStatusIsTheResult(int exit, String status) throws Exception {
+    void exitStatusDeterminesResult(int exit, String status) throws Exception {
         assertThat(sh("exit " + exit).status()).isEqualTo(status);
     }
 
     @Test
-    void outputIsWhatTheScriptWroteInItsOrder() throws Exception {
+    void capturesStdoutAndStderrInOrder() throws Exception {
         assertThat(sh("echo one; echo two >&2; echo three"))
                 .isEqualTo(CheckResult.passing("one\ntwo\nthree\n"));
     }
 
     @Test
-    void lastBytesOfALongOutputAreKept() throws Exception {
+    void keepsTailOfLongOutput() throws Exception {
         var check =
                 ScriptCheck.run(
                         List.of("sh", "-c", "printf 'ab%098dz' 0"), Duration.ofSeconds(5), 10);
@@ -39,7 +39,7 @@ class ScriptCheckTest {
     }
 
     @Test
-    void programThatIsNotThereIsCritical() throws Exception {
+    void missingExecutableIsCritical() throws Exception {
         assertThat(script("/nonexistent"))
                 .isEqualTo(
                         CheckResult.critical("fork/exec /nonexistent: no such file or directory"));
@@ -48,7 +48,7 @@ class ScriptCheckTest {
     }
 
     @Test
-    void fileThatMayNotBeRunIsCritical() throws Exception {
+    void nonExecutableFileIsCritical() throws Exception {
         Path file =
                 Files.createFile(
                         dir.resolve("check"),
@@ -87,7 +87,7 @@ class ScriptCheckTest {
     }
 
     @Test
-    void scriptThatEndedHasAnsweredWhateverItLeftBehind() throws Exception {
+    void usesExitStatusWhenBackgroundChildKeepsRunning() throws Exception {
         assertThat(sh("echo done; sleep 5 & exit 1")).isEqualTo(CheckResult.warning("done\n"));
     }
 

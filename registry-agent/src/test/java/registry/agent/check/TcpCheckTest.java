@@ -34,7 +34,7 @@ import registry.common.tls.TlsFiles;
 
 class TcpCheckTest {
     @Test
-    void passesWhenSomeoneAccepts() throws Exception {
+    void passesWhenConnectionIsAccepted() throws Exception {
         try (var server = new ServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
             String address = "127.0.0.1:" + server.getLocalPort();
 
@@ -45,7 +45,7 @@ class TcpCheckTest {
     }
 
     @Test
-    void saysWhyNot() throws Exception {
+    void reportsDialErrorsWithGoMessages() throws Exception {
         int port = HttpCheckTest.freePort();
 
         assertThat(check("127.0.0.1:" + port))
@@ -65,7 +65,7 @@ class TcpCheckTest {
     }
 
     @Test
-    void portsHaveNames() throws Exception {
+    void resolvesNamedPortsAndRejectsInvalidPort() throws Exception {
         assertThat(HostPort.parse("10.0.0.1:http", -1)).isEqualTo(new HostPort("10.0.0.1", 80));
         assertThat(HostPort.parse("[::1]:domain", "udp", -1)).isEqualTo(new HostPort("::1", 53));
         assertThat(check("127.0.0.1:70000"))
@@ -73,7 +73,7 @@ class TcpCheckTest {
     }
 
     @Test
-    void addressesOfIpv6AreToldInShort() throws Exception {
+    void abbreviatesIpv6AddressInOutput() throws Exception {
         int port = HttpCheckTest.freePort();
         assertThat(check("[0:0:0:0:0:0:0:1]:" + port).output())
                 .startsWith("dial tcp [::1]:" + port);
@@ -81,23 +81,23 @@ class TcpCheckTest {
 
     /** The name is sent with SNI, which a server with several certificates needs. */
     @Test
-    void tlsShakesHandsUnderTheNameThatIsGiven(@TempDir Path dir) throws Exception {
+    void sendsConfiguredServerNameInTlsHandshake(@TempDir Path dir) throws Exception {
         var factory = HttpCheckTest.selfSigned(dir).getServerSocketFactory();
         try (var server =
                 (SSLServerSocket)
                         factory.createServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
-            var asked = new LinkedBlockingQueue<String>();
+            var requestedNames = new LinkedBlockingQueue<String>();
             Thread.ofVirtual()
                     .start(() -> {
                         while (!server.isClosed()) {
                             try (var socket = (SSLSocket) server.accept()) {
                                 socket.startHandshake();
-                                asked.add(
+                                requestedNames.add(
                                         ((ExtendedSSLSession) socket.getSession())
                                                 .getRequestedServerNames()
                                                 .toString());
                             } catch (IOException e) {
-                                asked.add(e.toString());
+                                requestedNames.add(e.toString());
                             }
                         }
                     });
@@ -111,7 +111,7 @@ class TcpCheckTest {
                                             Duration.ofSeconds(10),
                                             4096)))
                     .isEqualTo(CheckResult.passing("TCP+TLS connect " + address + ": Success"));
-            assertThat(asked.poll(30, TimeUnit.SECONDS)).contains("value=db");
+            assertThat(requestedNames.poll(30, TimeUnit.SECONDS)).contains("value=db");
             check = new TcpCheck(address, true);
             assertThat(
                             check.run(
@@ -220,7 +220,7 @@ class TcpCheckTest {
     }
 
     @Test
-    void datagramsPassUnlessTheyAreRefused() throws Exception {
+    void udpCheckPassesUnlessPortIsUnreachable() throws Exception {
         try (var open = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
             String address = "127.0.0.1:" + open.getLocalPort();
             assertThat(

@@ -13,7 +13,7 @@ class TtlCheckTest {
             new TtlCheck(Duration.ofSeconds(10), timers, expired::incrementAndGet);
 
     @Test
-    void expiresOnceAfterSilence() {
+    void expiresOnceWhenNotUpdated() {
         check.reset();
         timers.advance(Duration.ofMillis(9_999));
         assertThat(expired).hasValue(0);
@@ -27,7 +27,7 @@ class TtlCheckTest {
     }
 
     @Test
-    void signOfLifeStartsTheTimeAnew() {
+    void resetRestartsTtl() {
         check.reset();
         for (int i = 0; i < 20; i++) {
             timers.advance(Duration.ofSeconds(9));
@@ -40,7 +40,7 @@ class TtlCheckTest {
     }
 
     @Test
-    void isAliveAgainAfterItExpired() {
+    void resetAfterExpiryStartsNewTtl() {
         check.reset();
         timers.advance(Duration.ofSeconds(30));
         check.reset();
@@ -51,7 +51,7 @@ class TtlCheckTest {
     }
 
     @Test
-    void stoppedCheckIsSilent() {
+    void stoppedCheckNeverExpires() {
         check.reset();
         check.stop();
         check.reset();

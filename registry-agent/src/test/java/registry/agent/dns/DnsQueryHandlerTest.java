@@ -54,7 +54,7 @@ class DnsQueryHandlerTest {
                 List.of());
     }
 
-    private DnsQueryHandler responder(String settings) {
+    private DnsQueryHandler handler(String settings) {
         return new DnsQueryHandler(config(settings), catalog, metrics, true);
     }
 
@@ -75,7 +75,7 @@ class DnsQueryHandlerTest {
     }
 
     /** A client on a public network, whose UDP responses are limited in size. */
-    private static final DnsPeer STRANGER = client("8.8.8.8");
+    private static final DnsPeer PUBLIC_CLIENT = client("8.8.8.8");
 
     private static DnsPeer client(String address) {
         return new DnsPeer(InetAddress.ofLiteral(address), InetAddress.ofLiteral("9.9.9.9"));
@@ -83,7 +83,7 @@ class DnsQueryHandlerTest {
 
     /** Parsing this packet would block the only UDP receiver thread for a second. */
     @Test
-    void thousandsOfNamesInChainsOfPointersAreNotRead() throws IOException {
+    void dropsQueryWithThousandsOfPointerChains() throws IOException {
         byte[] question = query("web.service.consul.", Type.A).toWire();
         var packet = ByteBuffer.allocate(65_535).put(question);
         // A NULL record holds the chain, in which each pointer refers to the previous one.
@@ -103,9 +103,9 @@ class DnsQueryHandlerTest {
         }
         packet.putShort(10, records);
 
-        byte[] whole = Arrays.copyOf(packet.array(), packet.position());
-        assertThat(responder("").answer(whole, true, STRANGER)).isNull();
-        assertThat(responder("").answer(question, true, STRANGER)).isNotNull();
+        byte[] malicious = Arrays.copyOf(packet.array(), packet.position());
+        assertThat(handler("").answer(malicious, true, PUBLIC_CLIENT)).isNull();
+        assertThat(handler("").answer(question, true, PUBLIC_CLIENT)).isNotNull();
     }
 
     /** Builds a query in which each name is a compression pointer to the previous one. */
@@ -121,8 +121,8 @@ class DnsQueryHandlerTest {
     }
 
     @Test
-    void aLongMessageTakesItsShareOfTime() {
-        DnsQueryHandler responder = responder("{}");
+    void processingTimeScalesWithMessageSize() {
+        DnsQueryHandler handler = handler("{}");
         var client =
                 new DnsPeer(InetAddress.getLoopbackAddress(), InetAddress.getLoopbackAddress());
         CpuTime.assertGrowsWithInput(
@@ -131,7 +131,7 @@ class DnsQueryHandlerTest {
                     byte[] packet = chain(n);
                     return () -> {
                         for (int i = 0; i < 20; i++) {
-                            responder.answer(packet, true, client);
+                            handler.answer(packet, true, client);
                         }
                     };
                 });
@@ -147,22 +147,22 @@ class DnsQueryHandlerTest {
         return query;
     }
 
-    private Message udp(DnsQueryHandler responder, Message query) throws IOException {
+    private Message udp(DnsQueryHandler handler, Message query) throws IOException {
         byte[] wire = query.toWire();
-        byte[] answer = responder.answer(wire, false, STRANGER);
+        byte[] answer = handler.answer(wire, false, PUBLIC_CLIENT);
         assertThat(answer.length).isLessThanOrEqualTo(10 * wire.length);
         return new Message(answer);
     }
 
     private Message udp(String name, int type) throws IOException {
-        return udp(responder("{}"), query(name, type));
+        return udp(handler("{}"), query(name, type));
     }
 
     private Message tcp(String name, int type) throws IOException {
-        return new Message(responder("{}").answer(query(name, type).toWire(), true, STRANGER));
+        return new Message(handler("{}").answer(query(name, type).toWire(), true, PUBLIC_CLIENT));
     }
 
-    private void many(int count) {
+    private void registerInstances(int count) {
         for (int i = 0; i < count; i++) {
             catalog.node("m" + i, "10.1." + i / 200 + "." + i % 200, Map.of());
             catalog.service("m" + i, "many", "", 9000 + i, "passing");
@@ -177,7 +177,7 @@ class DnsQueryHandlerTest {
 
     /** Regression test: IPv6-only clients could not resolve dual-stack hosts. */
     @Test
-    void nodesAndServicesHaveAddressesOfBothFamilies() throws IOException {
+    void resolvesIpv4AndIpv6ForDualStackNodes() throws IOException {
         catalog.node("lan", "10.0.0.1", Map.of())
                 .tagged("lan", "lan_ipv6", "fd00::1")
                 .service("lan", "web", "", 80, "passing")
@@ -196,35 +196,35 @@ class DnsQueryHandlerTest {
 
     /** Without the RA flag, dnsmasq does not cache the response. */
     @Test
-    void completeAnswersWithALifetimeMayBeCached() throws IOException {
+    void setsRaFlagOnCompleteAnswersWithTtl() throws IOException {
         catalog.node("n1", "10.0.0.1", Map.of())
                 .node("far", "far.example", Map.of())
                 .node("near", "n1.node.consul", Map.of());
-        DnsQueryHandler living =
-                responder("{\"dns_config\": {\"node_ttl\": \"30s\", \"soa\": {\"min_ttl\": 5}}}");
+        DnsQueryHandler withTtl =
+                handler("{\"dns_config\": {\"node_ttl\": \"30s\", \"soa\": {\"min_ttl\": 5}}}");
         for (String name : List.of("n1.node.consul.", "near.node.consul.", "none.node.consul.")) {
-            assertThat(udp(living, query(name, Type.A)).getHeader().getFlag(Flags.RA))
+            assertThat(udp(withTtl, query(name, Type.A)).getHeader().getFlag(Flags.RA))
                     .as(name)
                     .isTrue();
             assertThat(udp(name, Type.A).getHeader().getFlag(Flags.RA)).as(name).isFalse();
         }
         for (String name : List.of("far.node.consul.", "elsewhere.example.")) {
-            assertThat(udp(living, query(name, Type.A)).getHeader().getFlag(Flags.RA))
+            assertThat(udp(withTtl, query(name, Type.A)).getHeader().getFlag(Flags.RA))
                     .as(name)
                     .isFalse();
         }
-        Message reverse = udp(living, query("1.0.0.10.in-addr.arpa.", Type.PTR));
+        Message reverse = udp(withTtl, query("1.0.0.10.in-addr.arpa.", Type.PTR));
         assertThat(reverse.getSection(Section.ANSWER).getFirst().getTTL()).isEqualTo(30);
         assertThat(reverse.getHeader().getFlag(Flags.RA)).isTrue();
     }
 
     @Test
-    void udpWithoutEdnsHasThreeAnswersAndAllOfThemInTime() throws IOException {
-        many(40);
+    void returnsThreeRandomAnswersOverUdpWithoutEdns() throws IOException {
+        registerInstances(40);
         var seen = new TreeSet<String>();
-        DnsQueryHandler responder = responder("{}");
+        DnsQueryHandler handler = handler("{}");
         for (int i = 0; i < 400; i++) {
-            Message answer = udp(responder, query("many.service.consul.", Type.A));
+            Message answer = udp(handler, query("many.service.consul.", Type.A));
             assertThat(answer.getSection(Section.ANSWER)).hasSize(3);
             assertThat(answer.getHeader().getFlag(Flags.TC)).isFalse();
             answer.getSection(Section.ANSWER).forEach(each -> seen.add(each.rdataToString()));
@@ -233,7 +233,7 @@ class DnsQueryHandlerTest {
     }
 
     @Test
-    void queriesOfTheDomainAndOfAddressesAreMeasured() throws IOException {
+    void recordsMetricsForDomainAndPtrQueries() throws IOException {
         catalog.node("a", "10.0.0.1", Map.of());
         udp("a.node.consul.", Type.A);
         udp("b.node.consul.", Type.A);
@@ -244,8 +244,8 @@ class DnsQueryHandlerTest {
     }
 
     @Test
-    void aPreparedQueryAnswersInItsOrderAndWithItsTtl() throws IOException {
-        many(3);
+    void preservesOrderAndTtlOfPreparedQuery() throws IOException {
+        registerInstances(3);
         catalog.service("m0", "many", "", 9100, "critical");
         catalog.query("q.dots", "many", "7s");
         for (int i = 0; i < 20; i++) {
@@ -263,26 +263,25 @@ class DnsQueryHandlerTest {
     }
 
     @Test
-    void withoutATtlOfItsOwnItHasTheServices() throws IOException {
-        many(1);
+    void preparedQueryWithoutTtlUsesServiceTtl() throws IOException {
+        registerInstances(1);
         catalog.query("q", "many", "").query("none", "nothing", "");
-        DnsQueryHandler responder =
-                responder("{\"dns_config\":{\"service_ttl\":{\"many\":\"5s\"}}}");
-        Message answer = udp(responder, query("q.query.consul.", Type.A));
+        DnsQueryHandler handler = handler("{\"dns_config\":{\"service_ttl\":{\"many\":\"5s\"}}}");
+        Message answer = udp(handler, query("q.query.consul.", Type.A));
         assertThat(answer.getSection(Section.ANSWER).getFirst().getTTL()).isEqualTo(5);
         for (String name : List.of("none.query.consul.", "unknown.query.consul.")) {
-            Message missing = udp(responder, query(name, Type.A));
+            Message missing = udp(handler, query(name, Type.A));
             assertThat(missing.getRcode()).isEqualTo(Rcode.NXDOMAIN);
             assertThat(missing.getSection(Section.AUTHORITY)).hasSize(1);
         }
     }
 
     @Test
-    void whatIsOverTenfoldIsCutAndSaysSo() throws IOException {
-        many(200);
+    void truncatesResponseAboveAmplificationLimit() throws IOException {
+        registerInstances(200);
         for (int type : new int[] {Type.A, Type.SRV}) {
             Message query = query("many.service.consul.", type, 4096);
-            Message answer = udp(responder("{}"), query);
+            Message answer = udp(handler("{}"), query);
             assertThat(answer.getHeader().getFlag(Flags.TC)).isTrue();
             assertThat(answer.getSection(Section.ANSWER)).hasSizeGreaterThan(3);
         }
@@ -306,35 +305,35 @@ class DnsQueryHandlerTest {
         "172.32.0.1, false",
         "2001:db8::1, false",
     })
-    void aClientNearbyGetsWhatItTakes(String address, boolean near) throws IOException {
-        many(40);
+    void onlyPrivateClientsGetFullEdnsSize(String address, boolean isPrivate) throws IOException {
+        registerInstances(40);
         byte[] query = query("_many._tcp.service.consul.", Type.SRV, 8192).toWire();
-        var answer = new Message(responder("{}").answer(query, false, client(address)));
-        assertThat(answer.getSection(Section.ANSWER).size() == 40).isEqualTo(near);
-        assertThat(answer.getSection(Section.ADDITIONAL).size() == 41).isEqualTo(near);
-        assertThat(answer.getHeader().getFlag(Flags.TC)).isEqualTo(!near);
+        var answer = new Message(handler("{}").answer(query, false, client(address)));
+        assertThat(answer.getSection(Section.ANSWER).size() == 40).isEqualTo(isPrivate);
+        assertThat(answer.getSection(Section.ADDITIONAL).size() == 41).isEqualTo(isPrivate);
+        assertThat(answer.getHeader().getFlag(Flags.TC)).isEqualTo(!isPrivate);
     }
 
     @Test
-    void anAnswerThatIsTooLongForTheClientSaysSo() throws IOException {
-        many(40);
+    void setsTcFlagWhenResponseExceedsEdnsSize() throws IOException {
+        registerInstances(40);
         byte[] query = query("many.service.consul.", Type.SRV, 1232).toWire();
-        var answer = new Message(responder("{}").answer(query, false, client("10.0.0.2")));
+        var answer = new Message(handler("{}").answer(query, false, client("10.0.0.2")));
         assertThat(answer.getSection(Section.ANSWER)).hasSizeBetween(10, 39);
         assertThat(answer.getHeader().getFlag(Flags.TC)).isTrue();
     }
 
     @Test
-    void withoutEdnsAClientNearbyGetsFiveHundredAndTwelveBytes() throws IOException {
+    void privateClientWithoutEdnsGetsUpTo512Bytes() throws IOException {
         catalog.node("a", "10.0.0.1", Map.of("text", "x".repeat(400)));
         byte[] query = query("a.node.consul.", Type.TXT).toWire();
-        byte[] answer = responder("{}").answer(query, false, client("10.0.0.2"));
+        byte[] answer = handler("{}").answer(query, false, client("10.0.0.2"));
         assertThat(answer.length).isBetween(400, 512);
     }
 
     @Test
-    void ednsIsCappedAtOnePacket() throws IOException {
-        many(200);
+    void capsEdnsSizeForPublicClients() throws IOException {
+        registerInstances(200);
         // With a long query name, the amplification limit alone would allow a larger response.
         String label = "x".repeat(60);
         catalog.service("m1", "long", "", 1, "passing", label + "." + label + "." + label);
@@ -342,13 +341,13 @@ class DnsQueryHandlerTest {
             catalog.service("m" + i, "wide", "", i, "passing", label + "." + label);
         }
         Message query = query(label + "." + label + ".wide.service.consul.", Type.A, 65_000);
-        byte[] answer = responder("{}").answer(query.toWire(), false, STRANGER);
+        byte[] answer = handler("{}").answer(query.toWire(), false, PUBLIC_CLIENT);
         assertThat(answer.length).isBetween(1200, 1232);
     }
 
     @Test
-    void anSrvAnswerIsCutWithWhatBelongsToIt() throws IOException {
-        many(2000);
+    void dropsAdditionalRecordsOfTruncatedSrvAnswers() throws IOException {
+        registerInstances(2000);
         Message answer = tcp("many.service.consul.", Type.SRV);
         var targets =
                 answer.getSection(Section.ANSWER).stream()
@@ -361,8 +360,8 @@ class DnsQueryHandlerTest {
     }
 
     @Test
-    void aSubnetOfTheClientIsEchoed() throws Exception {
-        many(1);
+    void echoesClientSubnetOption() throws Exception {
+        registerInstances(1);
         Message query = query("many.service.consul.", Type.A);
         query.addRecord(
                 new OPTRecord(
@@ -372,7 +371,7 @@ class DnsQueryHandlerTest {
                         0,
                         new ClientSubnetOption(24, InetAddress.ofLiteral("10.2.3.0"))),
                 Section.ADDITIONAL);
-        OPTRecord opt = udp(responder("{}"), query).getOPT();
+        OPTRecord opt = udp(handler("{}"), query).getOPT();
         assertThat(opt.getPayloadSize()).isEqualTo(1000);
         assertThat(opt.getOptions())
                 .singleElement()
@@ -382,7 +381,7 @@ class DnsQueryHandlerTest {
     }
 
     @Test
-    void onlyPassingLeavesOutWarnings() throws IOException {
+    void onlyPassingExcludesWarningInstances() throws IOException {
         catalog.node("a", "10.0.0.1", Map.of());
         catalog.service("a", "web", "10.0.0.2", 80, "passing");
         catalog.service("a", "web", "10.0.0.3", 80, "warning");
@@ -390,7 +389,7 @@ class DnsQueryHandlerTest {
         assertThat(udp("web.service.consul.", Type.A).getSection(Section.ANSWER)).hasSize(2);
         Message strict =
                 udp(
-                        responder("{\"dns_config\": {\"only_passing\": true}}"),
+                        handler("{\"dns_config\": {\"only_passing\": true}}"),
                         query("web.service.consul.", Type.A));
         assertThat(strict.getSection(Section.ANSWER))
                 .extracting(Record::rdataToString)
@@ -398,23 +397,23 @@ class DnsQueryHandlerTest {
     }
 
     @Test
-    void settingsOfTtlLimitAndSoa() throws IOException {
-        many(5);
-        DnsQueryHandler responder =
-                responder(
+    void appliesTtlRecordLimitAndSoaSettings() throws IOException {
+        registerInstances(5);
+        DnsQueryHandler handler =
+                handler(
                         """
                         {"dns_config": {"node_ttl": "7s", "a_record_limit": 2,
                          "service_ttl": {"*": "1s", "ma*": "2s", "man*": "3s"},
                          "soa": {"refresh": 1, "retry": 2, "expire": 3, "min_ttl": 4}}}
                         """);
-        Message answer = udp(responder, query("many.service.consul.", Type.A));
+        Message answer = udp(handler, query("many.service.consul.", Type.A));
         assertThat(answer.getSection(Section.ANSWER))
                 .hasSize(2)
                 .allMatch(record -> record.getTTL() == 3);
-        assertThat(udp(responder, query("m1.node.consul.", Type.A)).getSection(Section.ANSWER))
+        assertThat(udp(handler, query("m1.node.consul.", Type.A)).getSection(Section.ANSWER))
                 .allMatch(record -> record.getTTL() == 7);
         assertThat(
-                        udp(responder, query("none.consul.", Type.A))
+                        udp(handler, query("none.consul.", Type.A))
                                 .getSection(Section.AUTHORITY)
                                 .getFirst()
                                 .rdataToString())
@@ -422,23 +421,23 @@ class DnsQueryHandlerTest {
     }
 
     @Test
-    void truncationIsSaidWhenItIsWanted() throws IOException {
-        many(5);
+    void setsTcFlagWithEnableTruncate() throws IOException {
+        registerInstances(5);
         Message answer =
                 udp(
-                        responder("{\"dns_config\": {\"enable_truncate\": true}}"),
+                        handler("{\"dns_config\": {\"enable_truncate\": true}}"),
                         query("many.service.consul.", Type.A));
         assertThat(answer.getHeader().getFlag(Flags.TC)).isTrue();
     }
 
     @Test
-    void withoutCompressionAnswersSayTheSame() throws IOException {
-        many(3);
+    void disablingCompressionKeepsSameAnswers() throws IOException {
+        registerInstances(3);
         Message query = query("many.service.consul.", Type.A);
         byte[] plain =
-                responder("{\"dns_config\": {\"disable_compression\": true}}")
-                        .answer(query.toWire(), true, STRANGER);
-        byte[] compressed = responder("{}").answer(query.toWire(), true, STRANGER);
+                handler("{\"dns_config\": {\"disable_compression\": true}}")
+                        .answer(query.toWire(), true, PUBLIC_CLIENT);
+        byte[] compressed = handler("{}").answer(query.toWire(), true, PUBLIC_CLIENT);
         assertThat(plain.length).isGreaterThan(compressed.length);
         assertThat(new Message(plain).getSection(Section.ANSWER))
                 .containsExactlyInAnyOrderElementsOf(
@@ -446,18 +445,18 @@ class DnsQueryHandlerTest {
     }
 
     @Test
-    void aSecondDomainAnswersInItsOwnNames() throws IOException {
-        many(1);
+    void usesAltDomainInSrvTargets() throws IOException {
+        registerInstances(1);
         Message answer =
                 udp(
-                        responder("{\"alt_domain\": \"corp.example.\"}"),
+                        handler("{\"alt_domain\": \"corp.example.\"}"),
                         query("many.service.corp.example.", Type.SRV));
         assertThat(((SRVRecord) answer.getSection(Section.ANSWER).getFirst()).getTarget())
                 .hasToString("m0.node.dc1.corp.example.");
     }
 
     @Test
-    void hostNamesOfTheDomainAreFollowedButNotForEver() throws IOException {
+    void followsCnamesUpToDepthLimit() throws IOException {
         catalog.node("loop", "loop.node.consul", Map.of());
         catalog.node("alias", "end.node.consul", Map.of());
         catalog.node("end", "10.0.0.9", Map.of());
@@ -468,7 +467,7 @@ class DnsQueryHandlerTest {
     }
 
     @Test
-    void metadataIsTextHoweverOddItIs() throws IOException {
+    void encodesLongMetadataWithSpecialCharactersAsTxt() throws IOException {
         String value = "\"q\\ü".repeat(60);
         catalog.node("odd", "10.0.0.1", Map.of("a", value, "rfc1035-b", "bare"));
         List<Record> texts = udp("odd.node.consul.", Type.TXT).getSection(Section.ANSWER);
@@ -505,7 +504,7 @@ class DnsQueryHandlerTest {
                 "0.0.10.in-addr.arpa.",
                 "d.f.ip6.arpa.",
             })
-    void aNameWithOthersBelowExists(String name) throws IOException {
+    void returnsNoDataForEmptyNonTerminal(String name) throws IOException {
         catalog.node("a.example.com", "10.0.0.1", Map.of())
                 .node("six", "fd00::6", Map.of())
                 .service("six", "web", "", 80, "passing", "a.b")
@@ -526,7 +525,7 @@ class DnsQueryHandlerTest {
                 "0a000001.addr.consul.",
                 "q.query.consul."
             })
-    void addressesAnswerNoOtherQuestions(String name) throws IOException {
+    void returnsNoDataForOtherRecordTypes(String name) throws IOException {
         catalog.node("a", "10.0.0.1", Map.of())
                 .service("a", "web", "", 80, "passing")
                 .query("q", "web", "");
@@ -539,7 +538,7 @@ class DnsQueryHandlerTest {
     }
 
     @Test
-    void anInstanceIsFoundByItsAddressInOneRead() throws IOException {
+    void resolvesServicePtrWithOneCatalogRead() throws IOException {
         catalog.node("a", "10.0.0.1", Map.of());
         for (int n = 0; n < 20; n++) {
             catalog.service("a", "s" + n, "10.0.1." + n, 80, "passing");
@@ -550,7 +549,7 @@ class DnsQueryHandlerTest {
     }
 
     @Test
-    void nodesWithNamesThatAreNoLabelsAreNamedByTheirAddress() throws IOException {
+    void usesAddrTargetWhenNodeNameIsInvalidLabel() throws IOException {
         String name = "n".repeat(70);
         catalog.node(name, "10.0.0.1", Map.of()).service(name, "web", "", 80, "passing");
         Message answer = udp("web.service.consul.", Type.SRV);
@@ -559,54 +558,54 @@ class DnsQueryHandlerTest {
     }
 
     @Test
-    void withoutServersItIsTheServersFault() throws IOException {
+    void returnsServfailWhenServersAreUnavailable() throws IOException {
         catalog.down();
         assertThat(udp("web.service.consul.", Type.A).getRcode()).isEqualTo(Rcode.SERVFAIL);
     }
 
     @Test
-    void theLastAnswersOfAnotherDatacenterStayWhileItIsAway() throws IOException {
+    void servesCachedAnswersWhileRemoteDatacenterIsUnreachable() throws IOException {
         catalog.node("a", "10.0.0.1", Map.of()).service("a", "web", "", 80, "passing");
-        DnsQueryHandler responder = responder("");
+        DnsQueryHandler handler = handler("");
         Message web = query("web.service.far.consul.", Type.A);
-        List<Record> found = udp(responder, web).getSection(Section.ANSWER);
+        List<Record> found = udp(handler, web).getSection(Section.ANSWER);
         assertThat(found).hasSize(1);
-        assertThat(udp(responder, query("api.service.far.consul.", Type.A)).getRcode())
+        assertThat(udp(handler, query("api.service.far.consul.", Type.A)).getRcode())
                 .isEqualTo(Rcode.NXDOMAIN);
         catalog.down();
-        assertThat(udp(responder, web).getSection(Section.ANSWER)).isEqualTo(found);
-        assertThat(udp(responder, query("api.service.far.consul.", Type.A)).getRcode())
+        assertThat(udp(handler, web).getSection(Section.ANSWER)).isEqualTo(found);
+        assertThat(udp(handler, query("api.service.far.consul.", Type.A)).getRcode())
                 .isEqualTo(Rcode.SERVFAIL);
     }
 
     @Test
-    void aDatacenterThatMayStillBeFoundIsNotMissing() throws IOException {
+    void returnsServfailWhileDatacenterDiscoveryIsIncomplete() throws IOException {
         assertThat(udp("web.service.dc2.consul.", Type.A).getRcode()).isEqualTo(Rcode.NXDOMAIN);
-        catalog.lacksDatacenters();
+        catalog.simulateIncompleteDiscovery();
         assertThat(udp("web.service.dc2.consul.", Type.A).getRcode()).isEqualTo(Rcode.SERVFAIL);
         assertThat(udp("dc2.consul.", Type.A).getRcode()).isEqualTo(Rcode.NXDOMAIN);
     }
 
     @Test
-    void othersThanQueriesAreNotImplemented() throws IOException {
+    void returnsNotimpForOtherOpcodesAndZoneTransfers() throws IOException {
         Message query = query("web.service.consul.", Type.A);
         query.getHeader().setOpcode(5);
-        assertThat(udp(responder("{}"), query).getRcode()).isEqualTo(Rcode.NOTIMP);
+        assertThat(udp(handler("{}"), query).getRcode()).isEqualTo(Rcode.NOTIMP);
         assertThat(udp("consul.", Type.AXFR).getRcode()).isEqualTo(Rcode.NOTIMP);
     }
 
     @Test
-    void answersAreNotAnswered() throws IOException {
+    void ignoresResponseMessages() throws IOException {
         Message answer = query("web.service.consul.", Type.A);
         answer.getHeader().setFlag(Flags.QR);
-        assertThat(responder("{}").answer(answer.toWire(), false, STRANGER)).isNull();
+        assertThat(handler("{}").answer(answer.toWire(), false, PUBLIC_CLIENT)).isNull();
     }
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3})
-    void garbageIsHarmless(long seed) throws IOException {
-        many(3);
-        DnsQueryHandler responder = responder("{}");
+    void toleratesCorruptPackets(long seed) throws IOException {
+        registerInstances(3);
+        DnsQueryHandler handler = handler("{}");
         var random = new Random(seed);
         byte[] good = query("many.service.consul.", Type.SRV, 4096).toWire();
         for (int i = 0; i < 5000; i++) {
@@ -614,7 +613,7 @@ class DnsQueryHandlerTest {
             for (int j = 0; j < 1 + random.nextInt(4) && packet.length > 0; j++) {
                 packet[random.nextInt(packet.length)] = (byte) random.nextInt();
             }
-            byte[] answer = responder.answer(packet, false, STRANGER);
+            byte[] answer = handler.answer(packet, false, PUBLIC_CLIENT);
             if (answer != null) {
                 assertThat(new Header(answer).getFlag(Flags.QR)).isTrue();
             }

@@ -76,7 +76,7 @@ class DnsServerTest {
                 .service("a", "web", "", 80, "passing");
     }
 
-    private static Message ask(int port, boolean tcp, String name, int type) throws Exception {
+    private static Message query(int port, boolean tcp, String name, int type) throws Exception {
         var resolver = new SimpleResolver(new InetSocketAddress("127.0.0.1", port));
         resolver.setTCP(tcp);
         resolver.setTimeout(Duration.ofSeconds(8));
@@ -90,18 +90,18 @@ class DnsServerTest {
     }
 
     @Test
-    void bothTransportsAnswer() throws Exception {
+    void answersOverUdpAndTcp() throws Exception {
         int port = start("", catalog());
         for (boolean tcp : new boolean[] {false, true}) {
-            assertThat(answers(ask(port, tcp, "web.service.consul.", Type.A)))
+            assertThat(answers(query(port, tcp, "web.service.consul.", Type.A)))
                     .containsExactly("10.0.0.1");
-            assertThat(answers(ask(port, tcp, "1.0.0.10.in-addr.arpa.", Type.PTR)))
+            assertThat(answers(query(port, tcp, "1.0.0.10.in-addr.arpa.", Type.PTR)))
                     .containsExactly("a.node.dc1.consul.");
         }
     }
 
     @Test
-    void anAnswerComesFromTheAddressThatWasAsked() throws Exception {
+    void respondsFromQueriedAddress() throws Exception {
         int port = start(", \"addresses\": {\"dns\": \"0.0.0.0\"}", catalog());
         byte[] question = DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
         List<InetAddress> addresses =
@@ -124,7 +124,7 @@ class DnsServerTest {
     }
 
     @Test
-    void dnsHasAddressesOfItsOwn() throws Exception {
+    void bindsOnlyConfiguredDnsAddress() throws Exception {
         int port = start(", \"addresses\": {\"dns\": \"127.0.0.2\"}", catalog());
         try (var elsewhere = new ServerSocket(port, 1, InetAddress.ofLiteral("127.0.0.1"))) {
             assertThat(elsewhere.isBound()).isTrue();
@@ -132,7 +132,7 @@ class DnsServerTest {
     }
 
     @Test
-    void aPortThatIsTakenIsNamed() throws Exception {
+    void reportsAddressWhenPortIsInUse() throws Exception {
         int port = start("", catalog());
         var second =
                 new DnsServer(
@@ -159,7 +159,7 @@ class DnsServerTest {
     }
 
     @Test
-    void garbageIsNotAnsweredAndHurtsNobody() throws Exception {
+    void ignoresMalformedDatagrams() throws Exception {
         int port = start("", catalog());
         try (var socket = new DatagramSocket()) {
             for (byte[] garbage : List.of(new byte[0], new byte[] {1, 2, 3}, new byte[600])) {
@@ -184,10 +184,10 @@ class DnsServerTest {
     /**
      * An in-memory catalog with slow reads, which records the peak number of concurrent readers.
      */
-    private static final class Busy implements ServerClient {
+    private static final class SlowCatalog implements ServerClient {
         private final StubCatalog catalog = catalog();
         private final AtomicInteger readers = new AtomicInteger();
-        private final AtomicInteger most = new AtomicInteger();
+        private final AtomicInteger maxReaders = new AtomicInteger();
 
         @Override
         public ApiResponse tryQuery(ServerRequest request) {
@@ -196,7 +196,7 @@ class DnsServerTest {
 
         @Override
         public ApiResponse call(ServerRequest request) {
-            most.accumulateAndGet(readers.incrementAndGet(), Math::max);
+            maxReaders.accumulateAndGet(readers.incrementAndGet(), Math::max);
             LockSupport.parkNanos(5_000_000);
             readers.decrementAndGet();
             return catalog.call(request);
@@ -204,28 +204,28 @@ class DnsServerTest {
     }
 
     @Test
-    void manyConnectionsLeaveHalfOfTheCpusToOthers() throws Exception {
-        var busy = new Busy();
+    void limitsConcurrentTcpQueriesToHalfOfCpus() throws Exception {
+        var busy = new SlowCatalog();
         int port = start("", busy);
         try (var clients = Executors.newVirtualThreadPerTaskExecutor()) {
-            var asked = new ArrayList<Future<?>>();
+            var futures = new ArrayList<Future<?>>();
             for (int i = 0; i < 20; i++) {
-                asked.add(clients.submit(() -> askThreeTimes(port)));
+                futures.add(clients.submit(() -> queryThreeTimes(port)));
             }
-            for (Future<?> each : asked) {
+            for (Future<?> each : futures) {
                 each.get();
             }
         }
-        assertThat(busy.most.get())
+        assertThat(busy.maxReaders.get())
                 .isBetween(1, Math.max(1, Runtime.getRuntime().availableProcessors() / 2));
     }
 
     @Test
-    void oneConnectionTakesManyQuestions() throws Exception {
-        askThreeTimes(start("", catalog()));
+    void servesMultipleQueriesOnOneConnection() throws Exception {
+        queryThreeTimes(start("", catalog()));
     }
 
-    private static @Nullable Void askThreeTimes(int port) throws IOException {
+    private static @Nullable Void queryThreeTimes(int port) throws IOException {
         try (var socket = new Socket("127.0.0.1", port)) {
             socket.setSoTimeout(8000);
             var out = new DataOutputStream(socket.getOutputStream());
@@ -244,7 +244,7 @@ class DnsServerTest {
     }
 
     @Test
-    void recursorsAnswerForOtherNamesInTurn() throws Exception {
+    void triesNextRecursorWhenFirstRefuses() throws Exception {
         int other =
                 start(", \"domain\": \"other\"", new StubCatalog().node("b", "10.0.0.2", Map.of()));
         // The first recursor responds with REFUSED, because it has no recursors itself.
@@ -255,17 +255,17 @@ class DnsServerTest {
                                 .formatted(refusing, other),
                         catalog().node("ext", "b.node.other", Map.of()));
         for (boolean tcp : new boolean[] {false, true}) {
-            Message answer = ask(port, tcp, "b.node.other.", Type.A);
+            Message answer = query(port, tcp, "b.node.other.", Type.A);
             assertThat(answers(answer)).containsExactly("10.0.0.2");
             assertThat(answer.getHeader().getFlag(Flags.RA)).isTrue();
-            assertThat(answers(ask(port, tcp, "ext.node.consul.", Type.A)))
+            assertThat(answers(query(port, tcp, "ext.node.consul.", Type.A)))
                     .containsExactly("b.node.other.", "10.0.0.2");
         }
     }
 
     /** Catalog queries that wait for unresponsive servers must not block recursive queries. */
     @Test
-    void questionsThatWaitTakeNoPlacesOfOthers() throws Exception {
+    void blockedCatalogQueriesDoNotStarveRecursion() throws Exception {
         int other =
                 start(", \"domain\": \"other\"", new StubCatalog().node("b", "10.0.0.2", Map.of()));
         var waiting = new AtomicInteger();
@@ -280,21 +280,22 @@ class DnsServerTest {
                 };
         int port = start(", \"recursors\": [\"127.0.0.1:%d\"]".formatted(other), silent);
         byte[] question = DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
-        var at = new InetSocketAddress("127.0.0.1", port);
+        var address = new InetSocketAddress("127.0.0.1", port);
         try (var client = new DatagramSocket()) {
             await().until(() -> {
                 for (int n = 0; n < 300; n++) {
-                    client.send(new DatagramPacket(question, question.length, at));
+                    client.send(new DatagramPacket(question, question.length, address));
                 }
-                return waiting.get() >= DnsServer.MOST_WAITING;
+                return waiting.get() >= DnsServer.MAX_BLOCKED_QUERIES;
             });
         }
-        assertThat(answers(ask(port, false, "b.node.other.", Type.A))).containsExactly("10.0.0.2");
+        assertThat(answers(query(port, false, "b.node.other.", Type.A)))
+                .containsExactly("10.0.0.2");
     }
 
     /** If dnsmasq and the agent forward to each other, one query must not turn into a flood. */
     @Test
-    void aRecursorThatAsksBackCostsOneQuestion() throws Exception {
+    void breaksForwardingLoopAfterOneQuery() throws Exception {
         int good =
                 start(", \"domain\": \"other\"", new StubCatalog().node("b", "10.0.0.2", Map.of()));
         try (var proxy = new DatagramSocket(0, InetAddress.getLoopbackAddress());
@@ -324,14 +325,14 @@ class DnsServerTest {
     }
 
     @Test
-    void withoutAnAnswerOfRecursorsItIsAFailure() throws Exception {
-        int nobody = freePort();
+    void returnsServfailWhenNoRecursorResponds() throws Exception {
+        int unusedPort = freePort();
         int port =
                 start(
                         ", \"recursors\": [\"127.0.0.1:%d\"], \"dns_config\": {\"recursor_timeout\": \"300ms\"}"
-                                .formatted(nobody),
+                                .formatted(unusedPort),
                         catalog());
-        assertThat(ask(port, false, "example.com.", Type.A).getRcode()).isEqualTo(Rcode.SERVFAIL);
-        assertThat(answers(ask(port, false, "web.service.consul.", Type.A))).hasSize(1);
+        assertThat(query(port, false, "example.com.", Type.A).getRcode()).isEqualTo(Rcode.SERVFAIL);
+        assertThat(answers(query(port, false, "web.service.consul.", Type.A))).hasSize(1);
     }
 }

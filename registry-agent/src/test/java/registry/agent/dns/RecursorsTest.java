@@ -18,8 +18,8 @@ import org.xbill.DNS.Message;
 import org.xbill.DNS.Type;
 
 class RecursorsTest {
-    private static final InetAddress GREEDY = InetAddress.ofLiteral("10.0.0.1");
-    private static final InetAddress MODEST = InetAddress.ofLiteral("10.0.0.2");
+    private static final InetAddress BUSY_CLIENT = InetAddress.ofLiteral("10.0.0.1");
+    private static final InetAddress OTHER_CLIENT = InetAddress.ofLiteral("10.0.0.2");
     private static final int QUESTIONS = 1000;
 
     /** Responds only to queries for {@code good.example}. */
@@ -47,7 +47,7 @@ class RecursorsTest {
      * resolved.
      */
     @Test
-    void whoAsksMuchLosesPlacesToOthers() throws Exception {
+    void evictsPendingQueriesOfBusiestClient() throws Exception {
         try (var socket = new DatagramSocket(0, InetAddress.getLoopbackAddress());
                 var threads = Executors.newVirtualThreadPerTaskExecutor()) {
             threads.execute(() -> serve(socket));
@@ -57,18 +57,18 @@ class RecursorsTest {
                             false,
                             Duration.ofSeconds(60));
             for (boolean equal : new boolean[] {true, false}) {
-                var over = new AtomicInteger();
+                var finished = new AtomicInteger();
                 for (int n = 0; n < QUESTIONS; n++) {
                     Message question =
                             DnsQueryHandlerTest.query((equal ? "same" : n) + ".example.", Type.A);
                     threads.execute(() -> {
-                        assertThat(recursors.ask(question, false, GREEDY)).isNull();
-                        over.incrementAndGet();
+                        assertThat(recursors.resolve(question, false, BUSY_CLIENT)).isNull();
+                        finished.incrementAndGet();
                     });
                 }
-                await().until(() -> over.get() >= QUESTIONS - 512);
+                await().until(() -> finished.get() >= QUESTIONS - 512);
                 Message good = DnsQueryHandlerTest.query("good.example.", Type.A);
-                assertThat(recursors.ask(good, false, MODEST)).isNotNull();
+                assertThat(recursors.resolve(good, false, OTHER_CLIENT)).isNotNull();
             }
             threads.shutdownNow();
         }

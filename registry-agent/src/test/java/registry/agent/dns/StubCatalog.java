@@ -35,7 +35,7 @@ final class StubCatalog implements ServerClient {
     }
 
     /** Simulates servers that have not yet discovered all datacenters. */
-    void lacksDatacenters() {
+    void simulateIncompleteDiscovery() {
         allFound = false;
     }
 

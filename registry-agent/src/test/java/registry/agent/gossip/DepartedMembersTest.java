@@ -25,15 +25,15 @@ import registry.api.Member;
  */
 @Execution(ExecutionMode.CONCURRENT)
 class DepartedMembersTest {
-    private static final Duration A_SECOND = Duration.ofSeconds(1);
+    private static final Duration ONE_SECOND = Duration.ofSeconds(1);
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     @Test
-    void aFailedMemberIsForgottenAfterReconnectTimeoutByAll() throws Exception {
+    void reapsFailedMemberAfterReconnectTimeout() throws Exception {
         int first = freePort();
-        try (var n1 = start(node("n1", first).forgettingAfter(A_SECOND));
-                var n2 = start(node("n2", freePort(), first).forgettingAfter(A_SECOND));
+        try (var n1 = start(node("n1", first).withReconnectTimeout(ONE_SECOND));
+                var n2 = start(node("n2", freePort(), first).withReconnectTimeout(ONE_SECOND));
                 var n3 = start(node("n3", freePort(), first))) {
             awaitAll(List.of(n1, n2, n3), 3);
             kill(n3);
@@ -43,7 +43,7 @@ class DepartedMembersTest {
     }
 
     @Test
-    void whatIsPrunedIsForgottenByAllAndNotLearntAgain() throws Exception {
+    void prunedMemberIsRemovedEverywhereAndDoesNotReappear() throws Exception {
         int first = freePort();
         try (var n1 = start(node("n1", first));
                 var n2 = start(node("n2", freePort(), first));
@@ -66,7 +66,7 @@ class DepartedMembersTest {
     }
 
     @Test
-    void aNodeThatWasForcedOutComesBackByItsOwnWord() throws Exception {
+    void nodeRejoinsAfterForceLeave() throws Exception {
         int first = freePort();
         int third = freePort();
         try (var n1 = start(node("n1", first));
@@ -77,8 +77,8 @@ class DepartedMembersTest {
             awaitStatus(n1, "n3", Member.FAILED);
             n1.forceLeave("n3", false);
             awaitStatus(n2, "n3", Member.LEFT);
-            try (var again = start(node("n3", third, first))) {
-                awaitAll(List.of(n1, n2, again), 3);
+            try (var restarted = start(node("n3", third, first))) {
+                awaitAll(List.of(n1, n2, restarted), 3);
             }
         }
     }
@@ -88,21 +88,21 @@ class DepartedMembersTest {
      * reconnect them.
      */
     @Test
-    void theMembersOfTheLastViewAreRemembered() throws Exception {
+    void rejoinsRememberedMembersAfterFullRestart() throws Exception {
         int first = freePort();
         int second = freePort();
-        Path one = folder.resolve("n1/members.json");
-        Path two = folder.resolve("n2/members.json");
-        try (var n1 = start(node("n1", first).remembering(one));
-                var n2 = start(node("n2", second, first).remembering(two))) {
+        Path one = directory.resolve("n1/members.json");
+        Path two = directory.resolve("n2/members.json");
+        try (var n1 = start(node("n1", first).withMemberFile(one));
+                var n2 = start(node("n2", second, first).withMemberFile(two))) {
             awaitAll(List.of(n1, n2), 2);
             await().untilAsserted(() -> {
                 assertThat(one).content().contains("127.0.0.1:" + second);
                 assertThat(two).content().contains("127.0.0.1:" + first);
             });
         }
-        try (var n1 = start(node("n1", first).remembering(one));
-                var n2 = start(node("n2", second).remembering(two))) {
+        try (var n1 = start(node("n1", first).withMemberFile(one));
+                var n2 = start(node("n2", second).withMemberFile(two))) {
             awaitAll(List.of(n1, n2), 2);
             n2.leave();
         }

@@ -23,23 +23,23 @@ import registry.rpc.encryption.Keyring;
 
 @Execution(ExecutionMode.CONCURRENT)
 class EncryptedMembershipTest {
-    private static final String ONE = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
-    private static final String TWO = "i0P+gFTkLPg0h53eNYjydg==";
+    private static final String KEY_ONE = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
+    private static final String KEY_TWO = "i0P+gFTkLPg0h53eNYjydg==";
 
-    private static Keyring ring(String key) throws IOException {
-        return ring(key, null);
+    private static Keyring keyring(String key) throws IOException {
+        return keyring(key, null);
     }
 
-    private static Keyring ring(String key, @Nullable Path file) throws IOException {
+    private static Keyring keyring(String key, @Nullable Path file) throws IOException {
         return Keyring.of(new Keyring.Config(key, true, true, false, true, List.of()), file);
     }
 
     @Test
-    void whoHasTheKeyIsAMemberAndWhoHasNotNeverIs() throws Exception {
+    void admitsOnlyNodesWithMatchingKey() throws Exception {
         int first = freePort();
-        try (var n1 = start(node("n1", first).with(ring(ONE)));
-                var n2 = start(node("n2", freePort(), first).with(ring(ONE)));
-                var wrong = start(node("wrong", freePort(), first).with(ring(TWO)));
+        try (var n1 = start(node("n1", first).with(keyring(KEY_ONE)));
+                var n2 = start(node("n2", freePort(), first).with(keyring(KEY_ONE)));
+                var wrong = start(node("wrong", freePort(), first).with(keyring(KEY_TWO)));
                 var plain = start(node("plain", freePort(), first))) {
             awaitAll(List.of(n1, n2), 2);
             String address = "127.0.0.1:" + first;
@@ -61,20 +61,20 @@ class EncryptedMembershipTest {
     }
 
     @Test
-    void keysAreNotSentInPlain() throws Exception {
+    void rejectsKeyringOperationsUnlessEncryptionIsEnforced() throws Exception {
         int first = freePort();
         Keyring lenient =
-                Keyring.of(new Keyring.Config(ONE, false, false, false, true, List.of()), null);
+                Keyring.of(new Keyring.Config(KEY_ONE, false, false, false, true, List.of()), null);
         try (var n1 = start(node("n1", first).with(lenient));
                 var n2 = start(node("n2", freePort(), first))) {
             awaitAll(
                     List.of(n1, n2),
                     2); // This is the state of a cluster while encryption is being enabled.
-            assertThat(n1.keyring(KeyringOp.INSTALL, TWO, false).errors().get("n1"))
+            assertThat(n1.keyring(KeyringOp.INSTALL, KEY_TWO, false).errors().get("n1"))
                     .startsWith("Keys are not sent while");
             assertThat(n2.keyring(KeyringOp.LIST, "", false).errors())
                     .containsEntry("n2", "Keyring is empty (encryption not enabled)");
-            assertThat(lenient.keys()).containsExactly(ONE);
+            assertThat(lenient.keys()).containsExactly(KEY_ONE);
         }
     }
 
@@ -83,15 +83,15 @@ class EncryptedMembershipTest {
         Path file = directory.resolve("local.keyring");
         int first = freePort();
         TestNode newcomer = node("n2", freePort(), first);
-        try (var n1 = start(node("n1", first).with(ring(ONE)))) {
-            start(newcomer.with(ring(TWO, file))).close();
+        try (var n1 = start(node("n1", first).with(keyring(KEY_ONE)))) {
+            start(newcomer.with(keyring(KEY_TWO, file))).close();
 
-            Keyring corrected = ring(ONE, file);
+            Keyring corrected = keyring(KEY_ONE, file);
             try (var n2 = start(newcomer.with(corrected))) {
                 awaitAll(List.of(n1, n2), 2);
                 await().atMost(Duration.ofSeconds(60)).until(() -> !corrected.isProvisional());
             }
         }
-        assertThat(ring(TWO, file).keys()).containsExactly(ONE);
+        assertThat(keyring(KEY_TWO, file).keys()).containsExactly(KEY_ONE);
     }
 }

@@ -98,7 +98,7 @@ public final class GossipFuzzer {
     private static void encode(List<ProtocolAction> outputs) {
         for (ProtocolAction output : outputs) {
             switch (output) {
-                case ProtocolAction.SendMessage tell -> Json.write(tell.message());
+                case ProtocolAction.SendMessage sendMessage -> Json.write(sendMessage.message());
                 case ProtocolAction.Send send -> send.datagram().encode();
                 default -> {}
             }

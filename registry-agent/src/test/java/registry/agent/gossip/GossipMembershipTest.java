@@ -39,7 +39,7 @@ import registry.rpc.membership.MembershipView.State;
 @Execution(ExecutionMode.CONCURRENT)
 class GossipMembershipTest {
     @Test
-    void aNodeAloneIsAliveWithItsTags() throws IOException {
+    void singleNodeIsAliveWithItsTags() throws IOException {
         int port = freePort();
         try (var alone = start(node("n1", port))) {
             Member self = alone.self();
@@ -52,7 +52,7 @@ class GossipMembershipTest {
     }
 
     @Test
-    void aTakenPortIsRefusedByName() throws IOException {
+    void namesConfigOptionWhenPortIsInUse() throws IOException {
         try (var taken = new ServerSocket(0, 1, LOOPBACK)) {
             int port = taken.getLocalPort();
             assertThatThrownBy(() -> start(node("n1", port)))
@@ -63,7 +63,7 @@ class GossipMembershipTest {
     }
 
     @Test
-    void joiningNobodySaysWhom() throws IOException {
+    void reportsConsulErrorsForUnreachableAddressAndUnknownNode() throws IOException {
         int dead = freePort();
         try (var alone = start(node("n1", freePort()))) {
             assertThatThrownBy(() -> alone.join(List.of("127.0.0.1:" + dead)))
@@ -78,7 +78,7 @@ class GossipMembershipTest {
     }
 
     @Test
-    void whoBeginsALittleLaterIsStillFound() throws Exception {
+    void joinsSeedThatStartsLater() throws Exception {
         int port = freePort();
         try (var early = start(node("n2", freePort(), port));
                 var late = start(node("n1", port))) {
@@ -87,7 +87,7 @@ class GossipMembershipTest {
     }
 
     @Test
-    void whomOthersCallDeadIsAskedFirst() throws Exception {
+    void memberRefutesFailureReportBeforeItIsMarkedFailed() throws Exception {
         int first = freePort();
         try (var n1 = start(node("n1", first));
                 var n2 = start(node("n2", freePort(), first));
@@ -96,12 +96,12 @@ class GossipMembershipTest {
             var seen = new CopyOnWriteArrayList<Integer>();
             n1.onChange(() -> seen.add(statusOf(n1, "n3")));
             long version = n3.localRecord().version();
-            MemberRecord rumour =
+            MemberRecord failureReport =
                     n3.localRecord().withState(State.FAILED, System.currentTimeMillis());
             n2.protocol()
                     .sendMessage(
                             List.of(new InetSocketAddress(LOOPBACK, first)),
-                            GossipMessage.of(null, 0, List.of(rumour)));
+                            GossipMessage.of(null, 0, List.of(failureReport)));
             // n3 receives the report and refutes it with a new version of its record.
             await().atMost(20, TimeUnit.SECONDS)
                     .until(() ->
@@ -111,7 +111,7 @@ class GossipMembershipTest {
     }
 
     @Test
-    void whoIsRestartedHasNeverFailed() throws Exception {
+    void quickRestartIsNotSeenAsFailure() throws Exception {
         int first = freePort();
         int second = freePort();
         try (var n1 = start(node("n1", first));
@@ -121,11 +121,11 @@ class GossipMembershipTest {
             n1.onChange(() -> seen.add(statusOf(n1, "n2")));
             UUID before = n2.localRecord().process();
             kill(n2);
-            try (var again = start(node("n2", second, first))) {
+            try (var restarted = start(node("n2", second, first))) {
                 await().atMost(10, TimeUnit.SECONDS)
                         .untilAsserted(() -> {
                             assertThat(n1.table().findByProcess(before)).isEmpty();
-                            assertThat(statusOf(again, "n1")).isEqualTo(Member.ALIVE);
+                            assertThat(statusOf(restarted, "n1")).isEqualTo(Member.ALIVE);
                         });
                 assertThat(seen).containsOnly(Member.ALIVE);
             }
@@ -134,8 +134,7 @@ class GossipMembershipTest {
 
     @ParameterizedTest
     @CsvSource({"N2,id-other", "other,id-n2"})
-    void whoeverTakesTheNameOrTheIdOfALivingMemberIsRefused(String name, String id)
-            throws IOException {
+    void rejectsNodeWithNameOrIdOfLiveMember(String name, String id) throws IOException {
         int first = freePort();
         int second = freePort();
         try (var n1 = start(node("n1", first));
@@ -152,7 +151,7 @@ class GossipMembershipTest {
     }
 
     @Test
-    void factsAndEventsReachAllAndNodesThatMeetLaterBecomeOneCluster() throws IOException {
+    void propagatesFactsAndEventsAfterManualJoin() throws IOException {
         int first = freePort();
         try (var n1 = start(node("n1", first));
                 var n2 = start(node("n2", freePort()))) {
@@ -183,7 +182,7 @@ class GossipMembershipTest {
 
     /** Follows the order of calls during agent startup. */
     @Test
-    void whatIsSaidBeforeItOpensHoldsAfterIt() throws Exception {
+    void keepsFactsAndListenersAddedBeforeOpen() throws Exception {
         var changes = new AtomicInteger();
         try (var membership = TestNode.prepare(node("n1", freePort()))) {
             membership.onChange(changes::incrementAndGet);
@@ -202,7 +201,7 @@ class GossipMembershipTest {
     }
 
     @Test
-    void randomDatagramsAndBytesDoNothing() throws Exception {
+    void ignoresRandomDatagrams() throws Exception {
         int first = freePort();
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
@@ -218,22 +217,22 @@ class GossipMembershipTest {
                 }
                 socket.send(new DatagramPacket(junk, junk.length, LOOPBACK, first));
             }
-            var asker = (InetSocketAddress) socket.getLocalSocketAddress();
+            var requester = (InetSocketAddress) socket.getLocalSocketAddress();
             var id = (org.jgroups.util.UUID) n1.protocol().addr();
             var n1Process = new UUID(id.getMostSignificantBits(), id.getLeastSignificantBits());
             byte[] ping =
-                    new Datagram(Kind.PING, UUID.randomUUID(), n1Process, n1Process, asker)
+                    new Datagram(Kind.PING, UUID.randomUUID(), n1Process, n1Process, requester)
                             .encode();
-            var answer = new DatagramPacket(new byte[100], 100);
+            var response = new DatagramPacket(new byte[100], 100);
             socket.setSoTimeout(100);
             await("the node still responds to pings, seed " + seed)
                     .ignoreException(SocketTimeoutException.class)
                     .until(() -> {
                         socket.send(new DatagramPacket(ping, ping.length, LOOPBACK, first));
-                        socket.receive(answer);
+                        socket.receive(response);
                         return true;
                     });
-            assertThat(Datagram.decode(answer.getData(), answer.getLength()).kind())
+            assertThat(Datagram.decode(response.getData(), response.getLength()).kind())
                     .isEqualTo(Kind.ACK);
             awaitAll(List.of(n1, n2), 2);
         }

@@ -32,61 +32,63 @@ import registry.agent.gossip.encryption.GossipSockets;
 class GossipTcpTest {
     /** When a host loses power, its connections stay open at the other end. */
     @Test
-    void aNewProcessAtTheAddressOfADeadOneIsHeard() throws Exception {
+    void acceptsNewProcessAtAddressOfDisconnectedPeer() throws Exception {
         int one = freePort();
         int two = freePort();
         // Of two connections between the same members, JGroups keeps the one from the higher
         // address.
-        var watcherAt = new InetSocketAddress(LOOPBACK, Math.max(one, two));
-        var deadAt = new InetSocketAddress(LOOPBACK, Math.min(one, two));
-        var heard = new CompletableFuture<Address>();
-        try (var watcher = open(watcherAt, heard);
-                var past = new Socket(watcherAt.getAddress(), watcherAt.getPort())) {
-            greet(past, new IpAddress(deadAt));
+        var watcherAddress = new InetSocketAddress(LOOPBACK, Math.max(one, two));
+        var deadAddress = new InetSocketAddress(LOOPBACK, Math.min(one, two));
+        var received = new CompletableFuture<Address>();
+        try (var watcher = open(watcherAddress, received);
+                var staleConnection =
+                        new Socket(watcherAddress.getAddress(), watcherAddress.getPort())) {
+            sendConnectionHeader(staleConnection, new IpAddress(deadAddress));
             await().until(() -> tcp(watcher).getOpenConnections() == 1);
-            tcp(watcher).disconnect(new IpAddress(deadAt));
-            try (var next = open(deadAt, new CompletableFuture<>())) {
-                next.send(new IpAddress(watcherAt), new byte[1]);
-                await().until(heard::isDone);
+            tcp(watcher).disconnect(new IpAddress(deadAddress));
+            try (var next = open(deadAddress, new CompletableFuture<>())) {
+                next.send(new IpAddress(watcherAddress), new byte[1]);
+                await().until(received::isDone);
             }
         }
     }
 
     /** Regression test: 600 connections that each announced a 1 MB message crashed an agent. */
     @Test
-    void whatIsAnnouncedTakesNoMemoryBeforeItComes() throws Exception {
-        var at = new InetSocketAddress(LOOPBACK, freePort());
-        var heard = new CompletableFuture<Address>();
-        List<Socket> liars = new ArrayList<>();
-        try (var watcher = open(at, heard);
-                var member = open(new InetSocketAddress(LOOPBACK, freePort()), heard)) {
+    void doesNotAllocateAnnouncedLengthBeforeDataArrives() throws Exception {
+        var address = new InetSocketAddress(LOOPBACK, freePort());
+        var received = new CompletableFuture<Address>();
+        List<Socket> attackers = new ArrayList<>();
+        try (var watcher = open(address, received);
+                var member = open(new InetSocketAddress(LOOPBACK, freePort()), received)) {
             long before = usedMemory();
             for (int n = 0; n < 500; n++) {
-                var liar = new Socket(at.getAddress(), at.getPort());
-                liars.add(liar);
-                greet(liar, new IpAddress("10.9.%d.%d".formatted(n / 250, n % 250), 8301));
-                new DataOutputStream(liar.getOutputStream()).writeInt(1 << 20);
+                var attacker = new Socket(address.getAddress(), address.getPort());
+                attackers.add(attacker);
+                sendConnectionHeader(
+                        attacker, new IpAddress("10.9.%d.%d".formatted(n / 250, n % 250), 8301));
+                new DataOutputStream(attacker.getOutputStream()).writeInt(1 << 20);
             }
             await().until(() -> tcp(watcher).getOpenConnections() == 500);
-            member.send(new IpAddress(at), new byte[1]);
-            await().until(heard::isDone);
+            member.send(new IpAddress(address), new byte[1]);
+            await().until(received::isDone);
             assertThat(usedMemory() - before).isLessThan(250 << 20);
         } finally {
-            for (Socket liar : liars) {
-                liar.close();
+            for (Socket attacker : attackers) {
+                attacker.close();
             }
         }
     }
 
     @Test
-    void aMessageThatDoesNotEndEndsItsConnection() throws Exception {
-        var at = new InetSocketAddress(LOOPBACK, freePort());
-        try (var watcher = open(at, new CompletableFuture<>())) {
+    void closesConnectionWhenMessageIsIncomplete() throws Exception {
+        var address = new InetSocketAddress(LOOPBACK, freePort());
+        try (var watcher = open(address, new CompletableFuture<>())) {
             tcp(watcher).readTimeoutMillis = 100;
             for (int length : new int[] {100, 100_000}) {
-                try (var slow = new Socket(at.getAddress(), at.getPort())) {
+                try (var slow = new Socket(address.getAddress(), address.getPort())) {
                     slow.setSoTimeout(30_000);
-                    greet(slow, new IpAddress("10.9.0.1", 8301));
+                    sendConnectionHeader(slow, new IpAddress("10.9.0.1", 8301));
                     var out = new DataOutputStream(slow.getOutputStream());
                     out.writeInt(length);
                     out.write(new byte[length - 1]);
@@ -98,29 +100,29 @@ class GossipTcpTest {
 
     /** Regression test: a 14-byte message that announced a 2 GB array crashed an agent. */
     @Test
-    void aMessageNamesNoClassAndNoLength() throws Exception {
-        var at = new InetSocketAddress(LOOPBACK, freePort());
-        var heard = new CompletableFuture<Address>();
+    void doesNotInstantiateClassNamedInMessage() throws Exception {
+        var address = new InetSocketAddress(LOOPBACK, freePort());
+        var received = new CompletableFuture<Address>();
         var object = new ObjectMessage(null, new Named()).setSrc(new org.jgroups.util.UUID(1, 2));
-        Named.made = 0;
-        try (var watcher = open(at, heard);
-                var member = new Socket(at.getAddress(), at.getPort())) {
-            greet(member, new IpAddress("10.9.0.1", 8301));
+        Named.instanceCount = 0;
+        try (var watcher = open(address, received);
+                var member = new Socket(address.getAddress(), address.getPort())) {
+            sendConnectionHeader(member, new IpAddress("10.9.0.1", 8301));
             var bytes = new ByteArrayDataOutputStream();
             Util.writeMessage(object, bytes, false);
             new DataOutputStream(member.getOutputStream()).writeInt(bytes.position());
             member.getOutputStream().write(bytes.buffer(), 0, bytes.position());
-            await().until(heard::isDone);
-            assertThat(Named.made).isZero();
+            await().until(received::isDone);
+            assertThat(Named.instanceCount).isZero();
         }
     }
 
     /** A class that JGroups could instantiate by name. */
     public static final class Named implements SizeStreamable {
-        private static volatile int made;
+        private static volatile int instanceCount;
 
         public Named() {
-            made++;
+            instanceCount++;
         }
 
         @Override
@@ -140,18 +142,19 @@ class GossipTcpTest {
         return Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
     }
 
-    private static JChannel open(InetSocketAddress at, CompletableFuture<Address> heard)
+    private static JChannel open(InetSocketAddress address, CompletableFuture<Address> received)
             throws Exception {
-        GossipConfig config = TestNode.config(node("n" + at.getPort(), at.getPort()));
-        var above =
+        GossipConfig config = TestNode.config(node("n" + address.getPort(), address.getPort()));
+        var upperProtocol =
                 new Protocol() {
                     @Override
                     public Object up(Message message) {
-                        return heard.complete(message.getSrc());
+                        return received.complete(message.getSrc());
                     }
                 };
         var sockets = new GossipSockets(config.keyring());
-        return new GossipChannel(config, UUID.randomUUID(), sockets, above).connect("registry");
+        return new GossipChannel(config, UUID.randomUUID(), sockets, upperProtocol)
+                .connect("registry");
     }
 
     private static GossipTcp tcp(JChannel channel) {
@@ -159,7 +162,7 @@ class GossipTcpTest {
     }
 
     /** Writes the header with which JGroups starts a connection. */
-    private static void greet(Socket socket, IpAddress from) throws IOException {
+    private static void sendConnectionHeader(Socket socket, IpAddress from) throws IOException {
         var out = new DataOutputStream(socket.getOutputStream());
         out.writeBytes("bela");
         out.writeShort(Version.version);

@@ -78,7 +78,7 @@ class JoinRulesTest {
                 memory,
                 Json.write(new RetryJoin.MemberFile(1, Map.of("127.0.0.1:" + reused, "id-n2"))));
         try (var unrelated = start(node("n3", reused));
-                var n1 = start(node("n1", freePort()).remembering(memory))) {
+                var n1 = start(node("n1", freePort()).withMemberFile(memory))) {
             await().during(SEVERAL_RECONNECTS)
                     .atMost(TIMEOUT)
                     .until(() -> n1.members().size() == 1 && unrelated.members().size() == 1);

@@ -15,24 +15,24 @@ class KeyringManagerTest {
 
     /** A request is lost if its connection is closed because the connection's key was removed. */
     @Test
-    void whoMissedARequestIsAskedAgain() throws Exception {
-        try (var rounds =
+    void retriesRequestWhenMemberDoesNotRespond() throws Exception {
+        try (var manager =
                 new KeyringManager(
                         Keyring.of(
                                 new Keyring.Config(KEY, true, true, false, true, List.of()), null),
                         "a")) {
-            List<KeyringRequest> asked = new ArrayList<>();
+            List<KeyringRequest> requests = new ArrayList<>();
             KeyringReport report =
-                    rounds.run(
+                    manager.run(
                             KeyringOp.LIST,
                             "",
                             Set.of("b"),
-                            ask -> {
-                                asked.add(ask);
-                                if (asked.size() > 1) {
-                                    rounds.onResponse(
+                            request -> {
+                                requests.add(request);
+                                if (requests.size() > 1) {
+                                    manager.onResponse(
                                             new KeyringResponse(
-                                                    ask.round(), "b", "", List.of(KEY)));
+                                                    request.round(), "b", "", List.of(KEY)));
                                 }
                             });
             assertThat(report.errors()).isEmpty();

@@ -37,14 +37,14 @@ class MemberTableTest {
     }
 
     @Test
-    void theDeathOfAnEarlierIncarnationDoesNotTouchTheLater() {
+    void ignoresFailureOfEarlierIncarnation() {
         table.merge(record(2, State.ALIVE, 6), 10);
         assertThat(table.merge(record(1, State.FAILED, 9), 10)).isFalse();
         assertThat(table.find("n2").orElseThrow().state()).isEqualTo(State.ALIVE);
     }
 
     @Test
-    void whoWasCalledDeadIsAliveOnlyByItsOwnLaterWordWhateverTheClocksSay() {
+    void onlyHigherVersionRefutesFailureRegardlessOfTimestamps() {
         table.merge(record(1, 1, State.ALIVE, 1), 10);
         assertThat(table.merge(record(1, 1, State.FAILED, 1), 10)).isTrue();
         assertThat(table.merge(record(1, 1, State.ALIVE, 2_000), 10)).isFalse();
@@ -53,7 +53,7 @@ class MemberTableTest {
     }
 
     @Test
-    void aRecordThatFillsMessagesIsNotTaken() {
+    void rejectsOversizedRecord() {
         MemberRecord record = record(1, State.ALIVE, 5);
         record.facts().put("a", "x".repeat(MemberTable.MAX_RECORD_BYTES));
         assertThat(table.merge(record, 10)).isFalse();
@@ -96,7 +96,7 @@ class MemberTableTest {
     }
 
     @Test
-    void whoFailedAndIsThenSaidToHaveLeftHasLeftWhicheverWordOfItsOwnWasHeard() {
+    void leftSupersedesFailedRegardlessOfVersion() {
         table.merge(record(1, 2, State.FAILED, 9), 10);
         assertThat(table.merge(record(1, 1, State.LEFT, 5), 10)).isTrue();
         assertThat(table.merge(record(1, 3, State.FAILED, 9), 10)).isFalse();
@@ -106,7 +106,7 @@ class MemberTableTest {
     }
 
     @Test
-    void failedAndLeftAreForgottenAfterTheirTimes() {
+    void reapsFailedMemberAfterTtl() {
         table.merge(record(1, State.FAILED, 10), 10);
         assertThat(table.reap(60)).isFalse();
         assertThat(table.reap(61)).isTrue();

@@ -43,7 +43,7 @@ class MembershipProtocolTest {
     }
 
     @Test
-    void aLongTableTakesItsShareOfTime() {
+    void mergeTimeScalesWithTableSize() {
         CpuTime.assertGrowsWithInput(
                 2_000,
                 n -> {
@@ -77,7 +77,7 @@ class MembershipProtocolTest {
     }
 
     @Test
-    void reportsOfOneDeathAreRefutedByOneNewRecord() {
+    void refutesRepeatedFailureReportsWithOneNewVersion() {
         MemberRecord self = member("n1", 8301);
         MembershipProtocol protocol = protocol(self);
         List<Long> versions = new ArrayList<>();
@@ -87,10 +87,10 @@ class MembershipProtocolTest {
             var report = GossipMessage.of(other, 2, List.of(dead));
             for (ProtocolAction output :
                     protocol.step(10 * i, new ProtocolEvent.Message(other.process(), report))) {
-                if (output instanceof ProtocolAction.SendMessage(var to, GossipMessage answer)
+                if (output instanceof ProtocolAction.SendMessage(var to, GossipMessage response)
                         && to.contains(other.socketAddress())
-                        && answer.self() != null) {
-                    versions.add(answer.self().version());
+                        && response.self() != null) {
+                    versions.add(response.self().version());
                 }
             }
         }
@@ -103,7 +103,7 @@ class MembershipProtocolTest {
      */
     @ParameterizedTest
     @EnumSource(names = {"FAILED", "LEFT"})
-    void aRefutationEndsTheProbesOfASuspect(State said) {
+    void stopsProbingSuspectAfterRefutation(State reportedState) {
         MemberRecord self = member("n1", 8301);
         List<MemberRecord> others = new ArrayList<>();
         for (int i = 2; i < 30; i++) {
@@ -116,7 +116,7 @@ class MembershipProtocolTest {
         MembershipProtocol protocol = protocol(self);
         UUID from = watched.iterator().next();
         protocol.step(1, new ProtocolEvent.Message(from, GossipMessage.of(null, 0, others)));
-        var failure = GossipMessage.of(null, 0, List.of(suspect.withState(said, 0)));
+        var failure = GossipMessage.of(null, 0, List.of(suspect.withState(reportedState, 0)));
         assertThat(protocol.step(2, new ProtocolEvent.Message(from, failure)))
                 .anyMatch(output ->
                         output instanceof ProtocolAction.SendMessage(var to, var message)
@@ -131,7 +131,7 @@ class MembershipProtocolTest {
     }
 
     @Test
-    void theRecordIsSentAgainWhenAConnectionOfALivingMemberHasEnded() {
+    void resendsRecordAfterLiveMemberReconnects() {
         MemberRecord self = member("n1", 8301);
         MemberRecord other = member("n2", 8302);
         MembershipProtocol protocol = protocol(self);
@@ -156,7 +156,7 @@ class MembershipProtocolTest {
      */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void blockedUdpIsNoticedUntilItComes(boolean answersPass) {
+    void reportsBlockedUdpUntilHeartbeatArrives(boolean acksGetThrough) {
         MemberRecord self = member("n1", 8301);
         MemberRecord other = member("n2", 8302);
         UUID id = other.process();
@@ -171,7 +171,7 @@ class MembershipProtocolTest {
                     reports.put(now, output);
                 } else if (output instanceof ProtocolAction.Ping) {
                     protocol.step(now, new ProtocolEvent.Ping(id, false));
-                } else if (answersPass
+                } else if (acksGetThrough
                         && output instanceof ProtocolAction.Send(Datagram datagram, var to)
                         && datagram.kind() == Kind.PING) {
                     protocol.step(now, new ProtocolEvent.Packet(ack, to));

@@ -7,13 +7,13 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class NameConflictResolverTest {
-    private final NameConflictResolver check = new NameConflictResolver();
+    private final NameConflictResolver resolver = new NameConflictResolver();
     private long now = 1_000;
 
-    private void everyHalfSecond(int seconds, Runnable what) {
+    private void everyHalfSecond(int seconds, Runnable action) {
         for (int i = 0; i < 2 * seconds; i++) {
             now += 500;
-            what.run();
+            action.run();
         }
     }
 
@@ -21,76 +21,76 @@ class NameConflictResolverTest {
      * Records a claim every half second and returns, for each one, whether the node must give up.
      */
     private List<Boolean> claims(int seconds) {
-        var verdicts = new ArrayList<Boolean>();
-        everyHalfSecond(seconds, () -> verdicts.add(check.onClaim(now)));
-        return verdicts;
+        var results = new ArrayList<Boolean>();
+        everyHalfSecond(seconds, () -> results.add(resolver.onClaim(now)));
+        return results;
     }
 
-    private boolean passes() {
-        return check.canProceed(now, true, 0);
-    }
-
-    @Test
-    void whatOthersSayNeverStopsANode() {
-        everyHalfSecond(2, () -> check.onConflictReported(now));
-        assertThat(passes()).as("the reported holder may still respond").isFalse();
-        everyHalfSecond(3_600, () -> check.onConflictReported(now));
-        assertThat(passes()).as("the reported holder never responded").isTrue();
+    private boolean canProceed() {
+        return resolver.canProceed(now, true, 0);
     }
 
     @Test
-    void aLivingProcessKeepsItsName() {
+    void reportsAloneOnlyDelayStartup() {
+        everyHalfSecond(2, () -> resolver.onConflictReported(now));
+        assertThat(canProceed()).as("the reported holder may still respond").isFalse();
+        everyHalfSecond(3_600, () -> resolver.onConflictReported(now));
+        assertThat(canProceed()).as("the reported holder never responded").isTrue();
+    }
+
+    @Test
+    void givesUpWhenClaimsContinue() {
         assertThat(claims(8)).containsOnly(false);
-        assertThat(passes()).isFalse();
+        assertThat(canProceed()).isFalse();
         assertThat(claims(1)).contains(true);
     }
 
     @Test
-    void aProcessThatFallsSilentLosesItsName() {
+    void proceedsWhenClaimsStop() {
         claims(5);
-        everyHalfSecond(2, () -> check.onConflictReported(now));
-        assertThat(passes()).isFalse();
+        everyHalfSecond(2, () -> resolver.onConflictReported(now));
+        assertThat(canProceed()).isFalse();
         now += 3_000;
-        assertThat(passes()).isTrue();
+        assertThat(canProceed()).isTrue();
     }
 
     @Test
-    void aNodeThatWasAcceptedGoesOn() {
-        check.onMembersReceived();
-        assertThat(passes()).isTrue();
-        check.accept();
+    void acceptedNodeNeverGivesUp() {
+        resolver.onMembersReceived();
+        assertThat(canProceed()).isTrue();
+        resolver.accept();
         assertThat(claims(100)).containsOnly(false);
     }
 
     /** Two clones that start together both pass the check, but a server stores only one of them. */
     @Test
-    void nodeThatNoServerHasAcceptedGivesWay() {
-        check.onMembersReceived();
-        assertThat(passes()).isTrue();
+    void givesUpWhenNoServerHasAcceptedNode() {
+        resolver.onMembersReceived();
+        assertThat(canProceed()).isTrue();
         assertThat(claims(100)).contains(true);
     }
 
     /** A node starts alone if the other members respond too late. */
     @Test
-    void aNodeThatMeetsOthersLaterIsAcceptedAfterAWhile() {
-        assertThat(check.canProceed(now, false, now)).isTrue();
-        assertThat(check.hasMetOthers()).isFalse();
-        check.onNeighborsPresent(now);
-        assertThat(check.isAccepted()).isFalse();
-        everyHalfSecond(12, () -> check.onNeighborsPresent(now));
-        assertThat(check.isAccepted()).isTrue();
+    void acceptsNodeSomeTimeAfterItFindsNeighbors() {
+        assertThat(resolver.canProceed(now, false, now)).isTrue();
+        assertThat(resolver.hasMetOthers()).isFalse();
+        resolver.onNeighborsPresent(now);
+        assertThat(resolver.isAccepted()).isFalse();
+        everyHalfSecond(12, () -> resolver.onNeighborsPresent(now));
+        assertThat(resolver.isAccepted()).isTrue();
     }
 
     @Test
-    void aNodeThatMeetsTheHolderOfItsNameLaterGivesWay() {
-        assertThat(check.canProceed(now, false, now)).isTrue();
+    void givesUpWhenNameHolderIsFoundAfterStartup() {
+        assertThat(resolver.canProceed(now, false, now)).isTrue();
         everyHalfSecond(
                 8,
                 () -> {
-                    check.onNeighborsPresent(now);
-                    check.onClaim(now);
+                    resolver.onNeighborsPresent(now);
+                    resolver.onClaim(now);
                 });
-        assertThat(check.isAccepted()).isFalse();
+        assertThat(resolver.isAccepted()).isFalse();
         assertThat(claims(1)).contains(true);
     }
 }

@@ -15,11 +15,11 @@ import java.util.stream.IntStream;
  * members must detect both failures in time.
  */
 final class RandomPlan {
-    private static final double LAST_FAULT = 38;
-    private static final double HEALED = 66;
+    private static final double FAULTS_END_SECONDS = 38;
+    private static final double RECOVERED_SECONDS = 66;
 
     /** Pairs of commands that start and end an outage. */
-    private static final String[] ABSENCES = {
+    private static final String[] OUTAGES = {
         "kill/start", "poweroff/start", "freeze/thaw", "isolate/heal", "deafen/heal", "mute/heal"
     };
 
@@ -43,11 +43,11 @@ final class RandomPlan {
     static Scenario of(long seed, boolean large) {
         var random = new Random(seed);
         int nodes = large ? 20 + random.nextInt(6) : 3 + random.nextInt(7);
-        return new RandomPlan(random, nodes).make();
+        return new RandomPlan(random, nodes).generate();
     }
 
     /** Generates a scenario in which each node in turn has one outage of less than five seconds. */
-    static Scenario ofAbsences(long seed, boolean large) {
+    static Scenario ofShortOutages(long seed, boolean large) {
         var random = new Random(seed);
         int nodes = large ? 9 + random.nextInt(20) : 2 + random.nextInt(7);
         List<Integer> order = new ArrayList<>(IntStream.rangeClosed(1, nodes).boxed().toList());
@@ -56,38 +56,38 @@ final class RandomPlan {
         double at = 10;
         for (int node : order) {
             double back = at + random.nextDouble() * 4.95;
-            String[] absence = ABSENCES[random.nextInt(ABSENCES.length)].split("/");
-            plan.add(at, absence[0] + " " + name(node));
-            plan.add(back, absence[1].equals("heal") ? "heal" : absence[1] + " " + name(node));
+            String[] outage = OUTAGES[random.nextInt(OUTAGES.length)].split("/");
+            plan.add(at, outage[0] + " " + name(node));
+            plan.add(back, outage[1].equals("heal") ? "heal" : outage[1] + " " + name(node));
             at = back + 1 + random.nextDouble();
         }
         plan.add(at + 20, "all agree");
         return new Scenario(plan.text() + "never all see all failed\n");
     }
 
-    private Scenario make() {
+    private Scenario generate() {
         int faults = 2 + random.nextInt(6);
         for (int i = 0; i < faults; i++) {
             double from = 5 + random.nextDouble() * 28;
-            double to = Math.min(LAST_FAULT, from + 0.3 + random.nextDouble() * 12);
+            double to = Math.min(FAULTS_END_SECONDS, from + 0.3 + random.nextDouble() * 12);
             fault(from, to);
         }
-        add(LAST_FAULT, "heal");
-        add(LAST_FAULT, "feed " + all());
-        add(LAST_FAULT + 0.1, "thaw " + all());
-        add(LAST_FAULT + 0.2, "start " + all());
+        add(FAULTS_END_SECONDS, "heal");
+        add(FAULTS_END_SECONDS, "feed " + all());
+        add(FAULTS_END_SECONDS + 0.1, "thaw " + all());
+        add(FAULTS_END_SECONDS + 0.2, "start " + all());
         int victim = pick();
         if (random.nextInt(5) == 0) {
             add(46, "clone copy " + name(victim));
-            add(HEALED, "copy is refused");
+            add(RECOVERED_SECONDS, "copy is refused");
         }
-        add(HEALED, "all agree");
-        add(HEALED + 1, "kill " + name(victim));
-        add(HEALED + 12.5, "all see " + name(victim) + " failed");
+        add(RECOVERED_SECONDS, "all agree");
+        add(RECOVERED_SECONDS + 1, "kill " + name(victim));
+        add(RECOVERED_SECONDS + 12.5, "all see " + name(victim) + " failed");
         dead.add(victim);
         int silent = pick();
-        add(HEALED + 13, "poweroff " + name(silent));
-        add(HEALED + 21, "all see " + name(silent) + " failed");
+        add(RECOVERED_SECONDS + 13, "poweroff " + name(silent));
+        add(RECOVERED_SECONDS + 21, "all see " + name(silent) + " failed");
         return new Scenario(text());
     }
 
@@ -126,7 +126,7 @@ final class RandomPlan {
     }
 
     /** Selects up to half of the nodes at random, with a bias toward the first node. */
-    private String some() {
+    private String pickSeveral() {
         var chosen = new TreeSet<Integer>();
         int count = 1 + random.nextInt(Math.max(1, nodes / 2));
         if (random.nextInt(3) == 0 && !dead.contains(1)) {
@@ -139,7 +139,7 @@ final class RandomPlan {
     }
 
     private void fault(double from, double to) {
-        String victims = some();
+        String victims = pickSeveral();
         switch (random.nextInt(14)) {
             case 0, 1 -> {
                 add(from, "kill " + victims);
@@ -155,7 +155,7 @@ final class RandomPlan {
             }
             case 5 -> {
                 add(from, "freeze " + victims);
-                String killed = some();
+                String killed = pickSeveral();
                 add(from, "kill " + killed);
                 add(from + (to - from) * random.nextDouble(), "start " + killed);
                 add(to, "thaw " + victims);

@@ -14,13 +14,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class RetryJoinTest {
-    private static final InetSocketAddress SELF = at("10.0.0.1", 8301);
+    private static final InetSocketAddress SELF = address("10.0.0.1", 8301);
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     private final Map<String, List<String>> names = new HashMap<>();
 
-    private static InetSocketAddress at(String ip, int port) {
+    private static InetSocketAddress address(String ip, int port) {
         try {
             return new InetSocketAddress(InetAddress.getByName(ip), port);
         } catch (UnknownHostException e) {
@@ -40,27 +40,31 @@ class RetryJoinTest {
         return found;
     }
 
-    private RetryJoin seeds(String... wanted) {
+    private RetryJoin seeds(String... joinAddresses) {
         return new RetryJoin(
-                this::resolve, List.of(wanted), 8301, folder.resolve("m.json"), SELF::equals);
+                this::resolve,
+                List.of(joinAddresses),
+                8301,
+                directory.resolve("m.json"),
+                SELF::equals);
     }
 
     @Test
-    void namesAreResolvedAnewEachTimeAndGiveAllTheirAddresses() {
+    void resolvesAllAddressesOfNameOnEveryAttempt() {
         RetryJoin retryJoin = seeds("servers.example", "gone.example:9301");
         assertThat(retryJoin.addresses()).isEmpty();
         names.put("servers.example", List.of("10.0.0.1", "10.0.0.2", "10.0.0.3"));
         assertThat(retryJoin.addresses())
                 .as("the local address is excluded")
-                .containsExactly(at("10.0.0.2", 8301), at("10.0.0.3", 8301));
+                .containsExactly(address("10.0.0.2", 8301), address("10.0.0.3", 8301));
         names.put("servers.example", List.of("10.0.0.7"));
         names.put("gone.example", List.of("10.0.0.8"));
         assertThat(retryJoin.addresses())
-                .containsExactly(at("10.0.0.7", 8301), at("10.0.0.8", 9301));
+                .containsExactly(address("10.0.0.7", 8301), address("10.0.0.8", 9301));
     }
 
     @Test
-    void ownAddressesAreNobodyToLookFor() {
+    void localAddressesDoNotCountAsOtherMembers() {
         assertThat(seeds("10.0.0.1", "10.0.0.1:8301").hasOthers()).isFalse();
         assertThat(seeds("10.0.0.1", "10.0.0.2").hasOthers()).isTrue();
         assertThat(seeds("10.0.0.1:9301").hasOthers()).as("another port").isTrue();
@@ -71,7 +75,7 @@ class RetryJoinTest {
     }
 
     @Test
-    void theLastViewIsRememberedAndTheIncarnationGrows() throws Exception {
+    void restoresMembersAndIncreasesIncarnationAfterRestart() throws Exception {
         names.put("10.0.0.2", List.of("10.0.0.2"));
         RetryJoin first = seeds();
         assertThat(first.hasOthers()).isFalse();
@@ -82,14 +86,14 @@ class RetryJoinTest {
         first.write();
         RetryJoin second = seeds();
         assertThat(second.hasOthers()).isTrue();
-        assertThat(second.seeds()).containsExactly(new Seed(at("10.0.0.2", 8301), "id-n2"));
+        assertThat(second.seeds()).containsExactly(new Seed(address("10.0.0.2", 8301), "id-n2"));
         assertThat(seeds("10.0.0.2").seeds())
                 .as("a join address accepts any node")
-                .containsExactly(Seed.joinAddress(at("10.0.0.2", 8301)));
+                .containsExactly(Seed.joinAddress(address("10.0.0.2", 8301)));
         assertThat(second.incarnation()).isGreaterThan(first.incarnation());
         // If the clock has moved backward, the stored incarnation takes precedence.
         Files.writeString(
-                folder.resolve("m.json"), "{\"Incarnation\": 99999999999999, \"Members\": {}}");
+                directory.resolve("m.json"), "{\"Incarnation\": 99999999999999, \"Members\": {}}");
         RetryJoin third = seeds();
         assertThat(third.incarnation()).isEqualTo(100_000_000_000_000L);
         third.write();
@@ -97,9 +101,9 @@ class RetryJoinTest {
     }
 
     @Test
-    void aDamagedMemoryCostsTheMemoryOnly() throws Exception {
+    void ignoresCorruptMemberFile() throws Exception {
         names.put("n", List.of("10.0.0.9"));
-        Files.writeString(folder.resolve("m.json"), "{");
-        assertThat(seeds("n").addresses()).containsExactly(at("10.0.0.9", 8301));
+        Files.writeString(directory.resolve("m.json"), "{");
+        assertThat(seeds("n").addresses()).containsExactly(address("10.0.0.9", 8301));
     }
 }

@@ -63,7 +63,7 @@ record Scenario(String text) {
                     if (rest[0].equals("clone")) {
                         simulation.add(rest[1], rest[2]);
                     }
-                    simulation.atTime(time, () -> act(simulation, rest, raw.strip()));
+                    simulation.atTime(time, () -> execute(simulation, rest, raw.strip()));
                 }
                 case "never" -> never.add(words);
                 default -> throw new IllegalArgumentException("invalid scenario line: " + raw);
@@ -74,18 +74,18 @@ record Scenario(String text) {
         return new Result(simulation.violations, simulation.trace);
     }
 
-    private static void act(Simulation simulation, String[] words, String line) {
+    private static void execute(Simulation simulation, String[] words, String line) {
         List<String> list = List.of(words);
         int see = list.indexOf("see");
         if (see > 0) {
-            State wanted =
+            State expected =
                     words[words.length - 1].equals("unknown")
                             ? null
                             : State.valueOf(words[words.length - 1].toUpperCase(Locale.ROOT));
             for (Machine observer : machines(simulation, list.subList(0, see))) {
                 for (Machine subject :
                         machines(simulation, list.subList(see + 1, words.length - 1))) {
-                    String difference = simulation.differs(observer, subject, wanted);
+                    String difference = simulation.describeMismatch(observer, subject, expected);
                     if (difference != null) {
                         simulation.violation(difference + ": " + line);
                     }
@@ -130,11 +130,11 @@ record Scenario(String text) {
             case "clone" -> simulation.start(simulation.machines.get(words[1]));
             default ->
                     machines(simulation, arguments)
-                            .forEach(machine -> act(simulation, words[0], machine, line));
+                            .forEach(machine -> execute(simulation, words[0], machine, line));
         }
     }
 
-    private static void act(Simulation simulation, String verb, Machine machine, String line) {
+    private static void execute(Simulation simulation, String verb, Machine machine, String line) {
         switch (verb) {
             case "kill" -> simulation.kill(machine);
             case "poweroff" -> simulation.powerOff(machine);
@@ -182,7 +182,7 @@ record Scenario(String text) {
         int see = list.indexOf("see");
         List<Machine> observers = machines(simulation, list.subList(1, see));
         List<Machine> subjects = machines(simulation, list.subList(see + 1, words.length - 1));
-        for (Simulation.Verdict verdict : simulation.verdicts) {
+        for (Simulation.FailureDetection verdict : simulation.detections) {
             if (observers.contains(verdict.observer())
                     && subjects.stream().anyMatch(one -> one.nodeName.equals(verdict.node()))) {
                 simulation.violations.add(

@@ -26,45 +26,45 @@ import registry.rpc.membership.MembershipView.State;
  * drop, delay and partition traffic. All times are in milliseconds.
  */
 final class Simulation {
-    private static final long UDP_SECOND = 1_000;
+    private static final long ISOLATION_THRESHOLD_MILLIS = 1_000;
 
     /**
      * The interval between join attempts during {@link #INITIAL_JOIN_PERIOD_MILLIS}. Later attempts
      * use {@link #JOIN_INTERVAL_MILLIS}.
      */
-    private static final long FIRST_RETRY = 1_000;
+    private static final long INITIAL_JOIN_INTERVAL_MILLIS = 1_000;
 
-    private static final long FIRST_RETRIES = 10_000;
-    private static final long RETRY = 30_000;
+    private static final long INITIAL_JOIN_PERIOD_MILLIS = 10_000;
+    private static final long JOIN_INTERVAL_MILLIS = 30_000;
 
     /** The number of member addresses that a node has in its configuration or its member file. */
-    private static final int SEEDS = 10;
+    private static final int MAX_SEEDS = 10;
 
     /**
      * The time after a message from a node within which it is an error to mark that node as failed.
      */
-    private static final long HEARD_LATELY = 1_900;
+    private static final long RECENT_CONTACT_MILLIS = 1_900;
 
     /** The time that a refutation needs to reach all nodes, even with packet loss. */
-    private static final long DENIAL = 1_000;
+    private static final long REFUTATION_DELAY_MILLIS = 1_000;
 
     /**
      * The number of unanswered probes that justifies marking a node as failed under packet loss.
      */
-    private static final int QUESTIONS = 5;
+    private static final int MIN_UNANSWERED_PROBES = 5;
 
     /** The longest time after a partition heals until TCP retransmits the lost data. */
-    private static final long RETRANSMISSION = 500;
+    private static final long RETRANSMISSION_DELAY_MILLIS = 500;
 
     private record Event(long at, long order, Runnable action) {}
 
     /** A record that an observer has marked a node as failed. */
-    record Verdict(long time, Machine observer, String node) {}
+    record FailureDetection(long time, Machine observer, String node) {}
 
     final Map<String, Machine> machines = new LinkedHashMap<>();
     final List<String> violations = new ArrayList<>();
     final List<String> trace = new ArrayList<>();
-    final List<Verdict> verdicts = new ArrayList<>();
+    final List<FailureDetection> detections = new ArrayList<>();
     final Random random;
     private final boolean traces;
     private final PriorityQueue<Event> events =
@@ -73,7 +73,7 @@ final class Simulation {
     private final Map<InetSocketAddress, Machine> byAddress = new HashMap<>();
     private final Map<UUID, Process> processes = new HashMap<>();
     private long now = 1_000_000;
-    private final long began = now;
+    private final long startTime = now;
     private long order;
     private int loss;
     private boolean udpBlocked;
@@ -90,10 +90,10 @@ final class Simulation {
         final String nodeName;
         final InetSocketAddress at;
         final boolean isServer;
-        final Set<Machine> hearsNot = new HashSet<>();
+        final Set<Machine> blockedSenders = new HashSet<>();
 
         /** The offset of this host's wall clock from the simulated time. */
-        final long clock = random.nextInt(1_000);
+        final long clockOffset = random.nextInt(1_000);
 
         @Nullable Process process;
         boolean on = true;
@@ -123,7 +123,7 @@ final class Simulation {
             return process != null;
         }
 
-        boolean isWell() {
+        boolean isResponsive() {
             return process != null && !process.frozen;
         }
 
@@ -138,11 +138,11 @@ final class Simulation {
         final Machine machine;
         final UUID id = new UUID(random.nextLong(), random.nextLong());
         final MemberTable table = new MemberTable(3_600_000, 3_600_000);
-        final NameConflictResolver check = new NameConflictResolver();
+        final NameConflictResolver nameConflict = new NameConflictResolver();
         final MembershipProtocol protocol;
-        final Map<String, State> said = new TreeMap<>();
-        final Map<UUID, Long> heard = new HashMap<>();
-        final Map<UUID, List<Long>> questions = new HashMap<>();
+        final Map<String, State> lastSeenStates = new TreeMap<>();
+        final Map<UUID, Long> lastHeardAt = new HashMap<>();
+        final Map<UUID, List<Long>> probeTimes = new HashMap<>();
         final Map<UUID, Long> lastMessage = new HashMap<>();
         final List<ProtocolEvent> waiting = new ArrayList<>();
         final Set<Machine> connected = new LinkedHashSet<>();
@@ -177,10 +177,11 @@ final class Simulation {
                             0,
                             State.STARTING,
                             now);
-            var own = new Random(random.nextLong());
+            var nodeRandom = new Random(random.nextLong());
             protocol =
                     new MembershipProtocol(
-                            new LocalNode(self, new LocalClock(now), table, own), check);
+                            new LocalNode(self, new LocalClock(now), table, nodeRandom),
+                            nameConflict);
             processes.put(id, this);
         }
 
@@ -212,12 +213,12 @@ final class Simulation {
                         default -> null;
                     };
             if (from != null) {
-                heard.put(from, now);
+                lastHeardAt.put(from, now);
                 lastHeardAny = now;
             }
             steps++;
             for (ProtocolAction output : protocol.step(now, input)) {
-                act(this, output);
+                execute(this, output);
             }
             schedule();
         }
@@ -239,7 +240,7 @@ final class Simulation {
 
         void tick() {
             if (now >= protocol.wakeAt()) {
-                step(new ProtocolEvent.Tick(now + machine.clock));
+                step(new ProtocolEvent.Tick(now + machine.clockOffset));
             } else {
                 schedule();
             }
@@ -263,7 +264,7 @@ final class Simulation {
     // Time
 
     long time() {
-        return now - began;
+        return now - startTime;
     }
 
     void at(long when, Runnable action) {
@@ -275,19 +276,19 @@ final class Simulation {
     }
 
     void atTime(long time, Runnable action) {
-        at(began + time, action);
+        at(startTime + time, action);
     }
 
     void runUntil(long time) {
-        while (!events.isEmpty() && events.peek().at() <= began + time) {
+        while (!events.isEmpty() && events.peek().at() <= startTime + time) {
             Event event = events.remove();
             now = event.at();
             event.action().run();
         }
-        now = began + time;
+        now = startTime + time;
     }
 
-    private void note(String line) {
+    private void addTrace(String line) {
         if (traces) {
             trace.add("%8.3f %s".formatted(time() / 1_000.0, line));
         }
@@ -297,7 +298,7 @@ final class Simulation {
         if (violations.size() < 20) {
             violations.add("%.3f %s".formatted(time() / 1_000.0, line));
         }
-        note("VIOLATION " + line);
+        addTrace("VIOLATION " + line);
     }
 
     // Machines
@@ -316,13 +317,13 @@ final class Simulation {
         var process = new Process(machine);
         machine.process = process;
         machine.left = false;
-        note(machine + " starts as " + process.id);
+        addTrace(machine + " starts as " + process.id);
         in(
                 50 + random.nextInt(50),
                 () -> {
                     if (process.isAlive()) {
-                        process.step(new ProtocolEvent.Tick(now + machine.clock));
-                        lookForOthers(process);
+                        process.step(new ProtocolEvent.Tick(now + machine.clockOffset));
+                        retryJoin(process);
                         awaitAcceptance(process);
                     }
                 });
@@ -331,21 +332,23 @@ final class Simulation {
     private void contactSeeds(Process process) {
         Set<Seed> seeds = new LinkedHashSet<>();
         for (Machine other : machines.values()) {
-            if (other != process.machine && seeds.size() < SEEDS) {
+            if (other != process.machine && seeds.size() < MAX_SEEDS) {
                 seeds.add(Seed.joinAddress(other.at));
             }
         }
         process.take(new ProtocolEvent.Seeds(seeds));
     }
 
-    private void lookForOthers(Process process) {
+    private void retryJoin(Process process) {
         if (!process.isAlive()) {
             return;
         }
         contactSeeds(process);
         in(
-                now - process.joined < FIRST_RETRIES ? FIRST_RETRY : RETRY,
-                () -> lookForOthers(process));
+                now - process.joined < INITIAL_JOIN_PERIOD_MILLIS
+                        ? INITIAL_JOIN_INTERVAL_MILLIS
+                        : JOIN_INTERVAL_MILLIS,
+                () -> retryJoin(process));
     }
 
     void kill(Machine machine) {
@@ -357,11 +360,11 @@ final class Simulation {
             machine.witnesses = witnesses(process);
         }
         machine.process = null;
-        note(machine + " is killed");
+        addTrace(machine + " is killed");
         if (machine.on) {
             for (Machine peer : process.connected) {
                 Process other = peer.process;
-                if (other != null && other.connected.remove(machine) && passes(machine, peer)) {
+                if (other != null && other.connected.remove(machine) && canSend(machine, peer)) {
                     in(latency(), () -> other.take(new ProtocolEvent.ConnectionLost(machine.at)));
                 }
             }
@@ -376,13 +379,13 @@ final class Simulation {
     void freeze(Machine machine) {
         if (machine.process != null) {
             machine.process.frozen = true;
-            note(machine + " is frozen");
+            addTrace(machine + " is frozen");
         }
     }
 
     void thaw(Machine machine) {
         if (machine.process != null && machine.process.frozen) {
-            note(machine + " resumes");
+            addTrace(machine + " resumes");
             machine.process.resume();
         }
     }
@@ -394,10 +397,11 @@ final class Simulation {
         }
         machine.left = true;
         // The node notifies only its neighbors, all of which may have just lost power.
-        Set<UUID> told = Neighbors.of(process.id, process.table.all()).all().keySet();
-        boolean isHeard = reachable(process).stream().anyMatch(other -> told.contains(other.id));
+        Set<UUID> neighbors = Neighbors.of(process.id, process.table.all()).all().keySet();
+        boolean isHeard =
+                reachable(process).stream().anyMatch(other -> neighbors.contains(other.id));
         machine.witnesses = isHeard ? witnesses(process) : List.of();
-        note(machine + " leaves");
+        addTrace(machine + " leaves");
         process.take(new ProtocolEvent.Leave());
         in(
                 300,
@@ -419,7 +423,7 @@ final class Simulation {
     }
 
     void cut(Machine from, Machine to) {
-        to.hearsNot.add(from);
+        to.blockedSenders.add(from);
     }
 
     /**
@@ -445,14 +449,14 @@ final class Simulation {
     }
 
     void heal() {
-        healedAt = now + RETRANSMISSION;
+        healedAt = now + RETRANSMISSION_DELAY_MILLIS;
         loss = 0;
         udpBlocked = false;
-        machines.values().forEach(machine -> machine.hearsNot.clear());
+        machines.values().forEach(machine -> machine.blockedSenders.clear());
     }
 
-    private boolean passes(Machine from, Machine to) {
-        return from.on && to.on && !to.hearsNot.contains(from);
+    private boolean canSend(Machine from, Machine to) {
+        return from.on && to.on && !to.blockedSenders.contains(from);
     }
 
     private boolean isLost() {
@@ -469,8 +473,8 @@ final class Simulation {
             if (other.process != null
                     && other.process != process
                     && !other.process.frozen
-                    && passes(other, process.machine)
-                    && passes(process.machine, other)) {
+                    && canSend(other, process.machine)
+                    && canSend(process.machine, other)) {
                 found.add(other.process);
             }
         }
@@ -487,20 +491,22 @@ final class Simulation {
                 .toList();
     }
 
-    private void act(Process process, ProtocolAction output) {
+    private void execute(Process process, ProtocolAction output) {
         switch (output) {
             case ProtocolAction.Send send -> datagram(process, send.datagram(), send.to());
-            case ProtocolAction.SendMessage tell ->
-                    tell.to()
+            case ProtocolAction.SendMessage sendMessage ->
+                    sendMessage
+                            .to()
                             .forEach(to ->
                                     message(
                                             process,
                                             to,
-                                            new ProtocolEvent.Message(process.id, tell.message())));
+                                            new ProtocolEvent.Message(
+                                                    process.id, sendMessage.message())));
             case ProtocolAction.Ping ping -> {
                 Machine to = byAddress.get(ping.to());
                 if (to != null && to.process != null) {
-                    question(process, to.process.id);
+                    recordProbe(process, to.process.id);
                 }
                 message(process, ping.to(), new ProtocolEvent.Ping(process.id, ping.wantsAck()));
             }
@@ -511,18 +517,18 @@ final class Simulation {
                     ProtocolAction.HeartbeatsMissing _,
                     ProtocolAction.JoinResponse _,
                     ProtocolAction.WrongDatacenter _ -> {}
-            case ProtocolAction.Changed changed -> judge(process);
-            case ProtocolAction.GiveUp why -> {
-                note(process.machine + " gives up: " + why.reason());
+            case ProtocolAction.Changed changed -> checkDetections(process);
+            case ProtocolAction.GiveUp giveUp -> {
+                addTrace(process.machine + " gives up: " + giveUp.reason());
                 process.machine.refused = true;
                 kill(process.machine);
             }
-            case ProtocolAction.Log line -> note(process.machine + ": " + line.line());
+            case ProtocolAction.Log line -> addTrace(process.machine + ": " + line.line());
         }
     }
 
-    private void question(Process from, UUID about) {
-        List<Long> times = from.questions.computeIfAbsent(about, id -> new ArrayList<>());
+    private void recordProbe(Process from, UUID about) {
+        List<Long> times = from.probeTimes.computeIfAbsent(about, id -> new ArrayList<>());
         if (times.size() > 50) {
             times.subList(0, 25).clear();
         }
@@ -531,7 +537,7 @@ final class Simulation {
 
     private void datagram(Process from, Datagram datagram, InetSocketAddress to) {
         if (datagram.kind() == Datagram.Kind.PING || datagram.kind() == Datagram.Kind.PING_REQ) {
-            question(from, datagram.target());
+            recordProbe(from, datagram.target());
         }
         from.sent++;
         from.machine.recorded.add(datagram);
@@ -539,7 +545,7 @@ final class Simulation {
             from.machine.recorded.remove();
         }
         Machine machine = byAddress.get(to);
-        if (udpBlocked || machine == null || !passes(from.machine, machine) || isLost()) {
+        if (udpBlocked || machine == null || !canSend(from.machine, machine) || isLost()) {
             return;
         }
         in(
@@ -571,7 +577,7 @@ final class Simulation {
         }
         Process receiver = machine.process;
         if (receiver == null) {
-            if (passes(from.machine, machine) && passes(machine, from.machine) && !isLost()) {
+            if (canSend(from.machine, machine) && canSend(machine, from.machine) && !isLost()) {
                 in(2 * latency(), () -> from.take(new ProtocolEvent.Refused(to)));
             }
             return;
@@ -585,8 +591,8 @@ final class Simulation {
         if (!to.isAlive() || attempts == 0) {
             return;
         }
-        if (!passes(from.machine, to.machine)) {
-            in(RETRANSMISSION, () -> deliver(from, to, message, attempts - 1));
+        if (!canSend(from.machine, to.machine)) {
+            in(RETRANSMISSION_DELAY_MILLIS, () -> deliver(from, to, message, attempts - 1));
             return;
         }
         if (from.isAlive()) {
@@ -597,7 +603,7 @@ final class Simulation {
     }
 
     private void awaitAcceptance(Process process) {
-        if (process.isAlive() && !process.check.canProceed(now, true, process.joined)) {
+        if (process.isAlive() && !process.nameConflict.canProceed(now, true, process.joined)) {
             in(50, () -> awaitAcceptance(process));
         } else if (process.isAlive()) {
             process.take(new ProtocolEvent.Started());
@@ -608,115 +614,119 @@ final class Simulation {
     // Invariants
 
     /** Checks the changes in a node's member table for incorrect failure detections. */
-    private void judge(Process judge) {
-        for (MemberRecord member : judge.table.all()) {
-            State before = judge.said.put(member.name(), member.state());
+    private void checkDetections(Process observer) {
+        for (MemberRecord member : observer.table.all()) {
+            State before = observer.lastSeenStates.put(member.name(), member.state());
             // A node that does not know a member yet must accept the state that others report.
             if (before == null || before == member.state() || member.state() != State.FAILED) {
                 continue;
             }
             Process process = processes.get(member.process());
-            verdicts.add(new Verdict(time(), judge.machine, member.name()));
+            detections.add(new FailureDetection(time(), observer.machine, member.name()));
             if (process != null && process.isAlive() && !process.frozen && !process.machine.left) {
-                judgeVerdict(judge, process);
+                checkDetection(observer, process);
             }
         }
     }
 
     /** Checks that a node is not marked as failed while most other nodes can reach it. */
-    private void judgeVerdict(Process judge, Process called) {
-        Long last = judge.heard.get(called.id);
+    private void checkDetection(Process observer, Process subject) {
+        Long last = observer.lastHeardAt.get(subject.id);
         if (last == null) {
             return; // The observer only has a second-hand report, which will soon be refuted.
         }
-        if (now - Math.max(called.resumed, healedAt) < DENIAL) {
+        if (now - Math.max(subject.resumed, healedAt) < REFUTATION_DELAY_MILLIS) {
             return; // The subject was just frozen or partitioned, and its refutation is still in
-                    // transit.
+            // transit.
         }
         long silent = now - last;
-        String verdict =
+        String description =
                 "%s marked live node %s as failed, %d ms after its last message"
-                        .formatted(judge.machine, called.machine, silent);
+                        .formatted(observer.machine, subject.machine, silent);
         // The last message may have been queued while the observer was frozen, so check the link
         // too.
-        if (silent < HEARD_LATELY
-                && passes(called.machine, judge.machine)
-                && passes(judge.machine, called.machine)) {
-            violation(verdict);
+        if (silent < RECENT_CONTACT_MILLIS
+                && canSend(subject.machine, observer.machine)
+                && canSend(observer.machine, subject.machine)) {
+            violation(description);
             return;
         }
-        if (now - judge.lastHeardAny > UDP_SECOND && isDeaf(judge.machine)) {
+        if (now - observer.lastHeardAny > ISOLATION_THRESHOLD_MILLIS && isDeaf(observer.machine)) {
             return;
         }
         // Ignore nodes that have just started, which the observer does not know yet, and nodes
         // that have just resumed, which have not responded yet.
-        int hear = 0;
+        int reachingCount = 0;
         int all = 0;
         for (Machine machine : machines.values()) {
             Process other = machine.process;
             if (other != null
-                    && other != called
+                    && other != subject
                     && !other.frozen
-                    && other != judge
-                    && now - other.joined > HEARD_LATELY
-                    && now - other.resumed > HEARD_LATELY) {
+                    && other != observer
+                    && now - other.joined > RECENT_CONTACT_MILLIS
+                    && now - other.resumed > RECENT_CONTACT_MILLIS) {
                 all++;
                 boolean reaches =
-                        now - other.heard.getOrDefault(called.id, 0L) < HEARD_LATELY
-                                && passes(called.machine, machine)
-                                && passes(machine, called.machine)
-                                && passes(machine, judge.machine)
-                                && passes(judge.machine, machine);
-                hear += reaches ? 1 : 0;
+                        now - other.lastHeardAt.getOrDefault(subject.id, 0L) < RECENT_CONTACT_MILLIS
+                                && canSend(subject.machine, machine)
+                                && canSend(machine, subject.machine)
+                                && canSend(machine, observer.machine)
+                                && canSend(observer.machine, machine);
+                reachingCount += reaches ? 1 : 0;
             }
         }
-        long asked =
-                judge.questions.getOrDefault(called.id, List.of()).stream()
+        long probeCount =
+                observer.probeTimes.getOrDefault(subject.id, List.of()).stream()
                         .filter(when -> now - when < 2_000)
                         .count();
-        boolean badLuck = loss > 0 && asked >= QUESTIONS;
+        boolean badLuck = loss > 0 && probeCount >= MIN_UNANSWERED_PROBES;
         // Indirect probes are not possible without UDP.
         boolean cutOff =
                 udpBlocked
-                        && !(passes(called.machine, judge.machine)
-                                && passes(judge.machine, called.machine));
-        if (2 * hear > all && !badLuck && !cutOff) {
-            violation("%s; %d of %d other nodes can reach it".formatted(verdict, hear, all));
+                        && !(canSend(subject.machine, observer.machine)
+                                && canSend(observer.machine, subject.machine));
+        if (2 * reachingCount > all && !badLuck && !cutOff) {
+            violation(
+                    "%s; %d of %d other nodes can reach it"
+                            .formatted(description, reachingCount, all));
         }
     }
 
-    private boolean isDeaf(Machine judge) {
+    private boolean isDeaf(Machine observer) {
         return machines.values().stream()
-                .noneMatch(other -> other != judge && other.isWell() && passes(other, judge));
+                .noneMatch(other ->
+                        other != observer && other.isResponsive() && canSend(other, observer));
     }
 
     /**
      * Returns null if the observer sees the subject in the expected state or is not running, and
      * otherwise a description of the mismatch.
      */
-    @Nullable String differs(Machine observer, Machine subject, @Nullable State wanted) {
+    @Nullable String describeMismatch(Machine observer, Machine subject, @Nullable State expected) {
         Process process = observer.process;
         if (process == null) {
             return null;
         }
         State seen = process.table.find(subject.nodeName).map(MemberRecord::state).orElse(null);
-        return seen == wanted
+        return seen == expected
                 ? null
-                : "%s sees %s %s, not %s".formatted(observer, subject, seen, wanted);
+                : "%s sees %s %s, not %s".formatted(observer, subject, seen, expected);
     }
 
     /** Checks that every running node that is not frozen knows the true state of each subject. */
     void checkAgreement(Collection<Machine> subjects) {
         for (Machine observer : machines.values()) {
-            if (!observer.isWell()) {
+            if (!observer.isResponsive()) {
                 continue;
             }
             for (Machine subject : subjects) {
-                State wanted =
+                State expected =
                         subject.isRunning()
                                 ? State.ALIVE
                                 : subject.left ? State.LEFT : State.FAILED;
-                String difference = subject.refused ? null : differs(observer, subject, wanted);
+                String difference =
+                        subject.refused ? null : describeMismatch(observer, subject, expected);
                 boolean isKnown =
                         subject.isRunning()
                                 || subject.witnesses.stream().anyMatch(Process::isAlive);

@@ -20,22 +20,22 @@ import org.junit.jupiter.params.provider.MethodSource;
  */
 class SimulationTest {
     static List<Path> scenarios() throws IOException, URISyntaxException {
-        var folder = Objects.requireNonNull(SimulationTest.class.getResource("scenarios"));
-        try (Stream<Path> files = Files.list(Path.of(folder.toURI()))) {
+        var directory = Objects.requireNonNull(SimulationTest.class.getResource("scenarios"));
+        try (Stream<Path> files = Files.list(Path.of(directory.toURI()))) {
             return files.sorted().toList();
         }
     }
 
     @ParameterizedTest
     @MethodSource("scenarios")
-    void eachScenarioHolds(Path file) throws IOException {
+    void scenarioHasNoViolations(Path file) throws IOException {
         for (long seed = 1; seed <= 3; seed++) {
             check(seed, new Scenario(Files.readString(file)));
         }
     }
 
     @Test
-    void aScenarioThatIsWrongIsRed() {
+    void reportsViolationsOfIncorrectScenario() {
         var wrong =
                 new Scenario(
                         """
@@ -51,7 +51,7 @@ class SimulationTest {
     }
 
     @Test
-    void threeHundredRandomPlansHold() throws IOException {
+    void threeHundredRandomPlansHaveNoViolations() throws IOException {
         for (long seed = 1; seed <= Integer.getInteger("plans", 300); seed++) {
             check(seed, RandomPlan.of(seed, seed % 30 == 0));
         }
@@ -59,27 +59,27 @@ class SimulationTest {
 
     /** A node that is unreachable for less than five seconds must not be marked as failed. */
     @Test
-    void noShortAbsenceIsAFailure() throws IOException {
+    void shortOutageIsNotDetectedAsFailure() throws IOException {
         for (long seed = 1; seed <= Integer.getInteger("plans", 300); seed++) {
-            check(seed, RandomPlan.ofAbsences(seed, seed % 10 == 0));
+            check(seed, RandomPlan.ofShortOutages(seed, seed % 10 == 0));
         }
     }
 
     @Test
     @Tag("soak")
-    void tenThousandRandomPlansHold() throws IOException {
+    void tenThousandRandomPlansHaveNoViolations() throws IOException {
         long first = Long.getLong("registry.seed", System.nanoTime());
         System.out.println("random plans: first seed " + first);
         for (long seed = first; seed < first + 10_000; seed++) {
             check(seed, RandomPlan.of(seed, seed % 3 == 0));
-            check(seed, RandomPlan.ofAbsences(seed, seed % 3 == 0));
+            check(seed, RandomPlan.ofShortOutages(seed, seed % 3 == 0));
         }
     }
 
     /** Compares the load on one member in clusters of 100 and 1,000 members. */
     @Test
     @Tag("soak")
-    void theWorkOfAMemberDoesNotDependOnTheirNumber() {
+    void loadPerMemberIsIndependentOfClusterSize() {
         double ofHundred = inputsAndMessagesPerSecond(100);
         assertThat(inputsAndMessagesPerSecond(1_000)).isLessThan(1.1 * ofHundred);
     }

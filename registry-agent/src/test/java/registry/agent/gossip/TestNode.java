@@ -32,10 +32,10 @@ record TestNode(
         int port,
         List<String> seeds,
         Duration reconnectTimeout,
-        @Nullable Path memory,
+        @Nullable Path memberFile,
         Keyring keyring) {
     static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
-    private static final Set<Integer> GIVEN = ConcurrentHashMap.newKeySet();
+    private static final Set<Integer> ALLOCATED_PORTS = ConcurrentHashMap.newKeySet();
 
     static TestNode node(String name, int port, int... seeds) {
         return new TestNode(
@@ -49,19 +49,19 @@ record TestNode(
     }
 
     TestNode withId(String other) {
-        return new TestNode(name, other, port, seeds, reconnectTimeout, memory, keyring);
+        return new TestNode(name, other, port, seeds, reconnectTimeout, memberFile, keyring);
     }
 
-    TestNode forgettingAfter(Duration timeout) {
-        return new TestNode(name, id, port, seeds, timeout, memory, keyring);
+    TestNode withReconnectTimeout(Duration timeout) {
+        return new TestNode(name, id, port, seeds, timeout, memberFile, keyring);
     }
 
-    TestNode remembering(Path file) {
+    TestNode withMemberFile(Path file) {
         return new TestNode(name, id, port, seeds, reconnectTimeout, file, keyring);
     }
 
     TestNode with(Keyring ring) {
-        return new TestNode(name, id, port, seeds, reconnectTimeout, memory, ring);
+        return new TestNode(name, id, port, seeds, reconnectTimeout, memberFile, ring);
     }
 
     static GossipMembership start(TestNode node) throws IOException {
@@ -101,7 +101,7 @@ record TestNode(
                         false,
                         node.reconnectTimeout,
                         new Keyring.Config("", false, false, false, false, List.of())),
-                node.memory,
+                node.memberFile,
                 node.keyring);
     }
 
@@ -113,7 +113,7 @@ record TestNode(
     static int freePort() throws IOException {
         while (true) {
             int port = 10_000 + ThreadLocalRandom.current().nextInt(22_000);
-            if (!GIVEN.add(port)) {
+            if (!ALLOCATED_PORTS.add(port)) {
                 continue;
             }
             try (var socket = new ServerSocket(port, 1, LOOPBACK)) {

@@ -571,7 +571,7 @@ class RoutePermissionsTest {
             client.http.start();
             await().untilAsserted(() ->
                     assertThat(client.send("GET", "/v1/agent/self").status()).isEqualTo(403));
-            assertThat(client.tokens.areNeeded()).isTrue();
+            assertThat(client.tokens.isAclEnabled()).isTrue();
         }
         var sent = new ConcurrentLinkedQueue<String>();
         var silent =

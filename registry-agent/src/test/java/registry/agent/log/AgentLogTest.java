@@ -7,18 +7,19 @@ import org.junit.jupiter.api.Test;
 class AgentLogTest {
     /** Regression test: a service name with a newline could forge a log line. */
     @Test
-    void controlCharactersCannotForgeALine() {
+    void escapesControlCharacters() {
         assertThat(
-                        AgentLog.printable(
+                        AgentLog.escapeControlCharacters(
                                 "Synced service: service=a\n2026-11-25T00:00:00.000Z [INFO]  agent: all well"))
                 .doesNotContain("\n")
                 .contains("\\n2026");
-        assertThat(AgentLog.printable("a\u001b[31mb\tc")).isEqualTo("a\\u001b[31mb\\tc");
-        assertThat(AgentLog.printable("plain ünï")).isEqualTo("plain ünï");
+        assertThat(AgentLog.escapeControlCharacters("a\u001b[31mb\tc"))
+                .isEqualTo("a\\u001b[31mb\\tc");
+        assertThat(AgentLog.escapeControlCharacters("plain ünï")).isEqualTo("plain ünï");
     }
 
     @Test
-    void loggersAreNamedAsConsulNamesItsSubsystems() {
+    void mapsLoggersToConsulSubsystemNames() {
         assertThat(AgentLog.subsystem("registry.agent.Agent")).isEqualTo("agent");
         assertThat(AgentLog.subsystem("registry.agent.http.HttpApi")).isEqualTo("agent.http");
         assertThat(AgentLog.subsystem("registry.server.raft.RaftSnapshotStore"))

@@ -14,33 +14,33 @@ import org.slf4j.LoggerFactory;
  * Tests of log taps, which receive log lines at a level that is independent of the configuration.
  */
 class LogTapTest {
-    private static final Logger OURS = LoggerFactory.getLogger("registry.agent.http.Thing");
+    private static final Logger AGENT = LoggerFactory.getLogger("registry.agent.http.Thing");
     private static final Logger JETTY = LoggerFactory.getLogger("org.eclipse.jetty.io.Thing");
     private static final Logger OTHER = LoggerFactory.getLogger("com.example.Thing");
 
     private final List<String> lines = new CopyOnWriteArrayList<>();
 
     @BeforeEach
-    void warnings() {
+    void setWarnLevel() {
         AgentLog.setLevel("warn");
     }
 
     @AfterEach
-    void asBefore() {
+    void restoreLevel() {
         AgentLog.setLevel("warn");
     }
 
     @Test
-    void hearsWhatTheConfigurationLeavesOutWhileItListens() throws Exception {
+    void receivesLinesBelowConfiguredLevelUntilClosed() throws Exception {
         try (AutoCloseable tap = AgentLog.tap("debug", false, lines::add)) {
             assertThat(tap).isNotNull();
-            OURS.debug("heard");
-            OURS.trace("too low");
+            AGENT.debug("heard");
+            AGENT.trace("too low");
             OTHER.info("libraries stay at warnings");
             OTHER.warn("also heard");
         }
-        OURS.warn("too late");
-        assertThat(OURS.isInfoEnabled()).isFalse();
+        AGENT.warn("too late");
+        assertThat(AGENT.isInfoEnabled()).isFalse();
         assertThat(lines).hasSize(2);
         assertThat(lines.getFirst()).endsWith("Z [DEBUG] agent.http: heard\n");
         assertThat(lines.getLast()).contains("[WARN]", "also heard");
@@ -48,25 +48,25 @@ class LogTapTest {
 
     /** Streaming a line makes Jetty log at debug level, which would produce another line. */
     @Test
-    void doesNotHearOfItsOwnCarriage() throws Exception {
+    void doesNotReceiveJettyDebugLines() throws Exception {
         AgentLog.setLevel("trace");
         try (AutoCloseable tap = AgentLog.tap("trace", true, lines::add)) {
             assertThat(tap).isNotNull();
             JETTY.debug("wrote a line");
-            OURS.trace("heard");
+            AGENT.trace("heard");
         }
         assertThat(lines).hasSize(1);
         assertThat(lines.getFirst()).startsWith("{\"@level\":\"trace\"");
     }
 
     @Test
-    void aLevelThatIsChangedMeanwhileHoldsForTheOthers() throws Exception {
+    void levelChangeDoesNotAffectTapAndPersistsAfterClose() throws Exception {
         try (AutoCloseable tap = AgentLog.tap("debug", false, lines::add)) {
             assertThat(tap).isNotNull();
             AgentLog.setLevel("err");
-            OURS.debug("still heard");
+            AGENT.debug("still heard");
         }
-        assertThat(OURS.isWarnEnabled()).isFalse();
+        assertThat(AGENT.isWarnEnabled()).isFalse();
         assertThat(lines).hasSize(1);
     }
 }

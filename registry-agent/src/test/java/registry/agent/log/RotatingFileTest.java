@@ -23,7 +23,7 @@ import registry.agent.config.AgentConfig.LogFile;
 class RotatingFileTest {
     private static final Duration DAY = Duration.ofDays(1);
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
     private Instant now = Instant.now();
     private final Clock clock =
             new Clock() {
@@ -50,13 +50,13 @@ class RotatingFileTest {
         "/var/log/agent.txt, /var/log/agent.txt",
         "/var/log.d/agent, /var/log.d/agent.log",
     })
-    void theNameIsConsuls(String logFile, String path) {
+    void derivesFileNameLikeConsul(String logFile, String path) {
         assertThat(RotatingFile.path(logFile)).isEqualTo(Path.of(path));
     }
 
     @Test
-    void aFolderThatCantBeMadeIsNamedWithTheReason() throws IOException {
-        Path file = Files.writeString(folder.resolve("taken"), "");
+    void reportsPathAndReasonWhenDirectoryCannotBeCreated() throws IOException {
+        Path file = Files.writeString(directory.resolve("taken"), "");
         assertThatThrownBy(
                         () -> new RotatingFile(new LogFile(file + "/x/", 0, DAY, 0), clock).close())
                 .isInstanceOf(IOException.class)
@@ -64,80 +64,80 @@ class RotatingFileTest {
     }
 
     @Test
-    void aFullFileIsRenamedWithTheTime() throws IOException {
-        log(new LogFile(folder + "/", 10, DAY, 0), "0123456789", "next", "last");
+    void rotatesWhenSizeLimitIsReached() throws IOException {
+        log(new LogFile(directory + "/", 10, DAY, 0), "0123456789", "next", "last");
         assertThat(names()).hasSize(2).first().asString().matches("consul-\\d{19}\\.log");
-        assertThat(folder.resolve(names().getFirst())).hasContent("0123456789");
-        assertThat(folder.resolve("consul.log")).hasContent("next\nlast");
+        assertThat(directory.resolve(names().getFirst())).hasContent("0123456789");
+        assertThat(directory.resolve("consul.log")).hasContent("next\nlast");
     }
 
     @Test
-    void anOldFileIsRenamed() throws IOException {
-        var config = new LogFile(folder.resolve("a.txt").toString(), 0, DAY, 0);
+    void rotatesWhenAgeLimitIsReached() throws IOException {
+        var config = new LogFile(directory.resolve("a.txt").toString(), 0, DAY, 0);
         log(config, "old");
         log(config, "still the same");
         now = Instant.now().plus(DAY);
         log(config, "new");
         assertThat(names()).hasSize(2);
-        assertThat(folder.resolve(names().getFirst())).hasContent("old\nstill the same");
-        assertThat(folder.resolve("a.txt")).hasContent("new");
+        assertThat(directory.resolve(names().getFirst())).hasContent("old\nstill the same");
+        assertThat(directory.resolve("a.txt")).hasContent("new");
     }
 
     @ParameterizedTest
     @CsvSource({"0, 4", "2, 2", "-1, 0"})
-    void onlySoManyAreKept(int maxFiles, int kept) throws IOException {
-        Files.writeString(folder.resolve("consul-mine.log"), "not a rotated file");
-        log(new LogFile(folder + "/", 1, DAY, maxFiles), "1", "2", "3", "4", "5");
+    void keepsConfiguredNumberOfRotatedFiles(int maxFiles, int kept) throws IOException {
+        Files.writeString(directory.resolve("consul-mine.log"), "not a rotated file");
+        log(new LogFile(directory + "/", 1, DAY, maxFiles), "1", "2", "3", "4", "5");
         List<String> rotated =
                 names().stream().filter(name -> name.matches("consul-\\d+\\.log")).toList();
         assertThat(rotated).hasSize(kept);
         assertThat(names()).contains("consul.log", "consul-mine.log").hasSize(kept + 2);
-        assertThat(folder.resolve("consul.log")).hasContent("5");
+        assertThat(directory.resolve("consul.log")).hasContent("5");
         if (kept > 0) {
-            assertThat(folder.resolve(rotated.getLast())).as("the newest").hasContent("4");
+            assertThat(directory.resolve(rotated.getLast())).as("the newest").hasContent("4");
         }
     }
 
     /** Simulates logrotate. */
     @Test
-    void aFileThatAnotherProgramHasRenamedIsWrittenUntilToldOtherwise() throws IOException {
-        var config = new LogFile(folder.resolve("a.log").toString(), 0, DAY, 0);
+    void writesToRenamedFileUntilReopened() throws IOException {
+        var config = new LogFile(directory.resolve("a.log").toString(), 0, DAY, 0);
         try (var file = new RotatingFile(config, clock)) {
             write(file, "one");
-            Files.move(folder.resolve("a.log"), folder.resolve("a.log.1"));
+            Files.move(directory.resolve("a.log"), directory.resolve("a.log.1"));
             write(file, "two");
-            file.openAgain();
+            file.requestReopen();
             write(file, "three");
         }
-        assertThat(folder.resolve("a.log.1")).hasContent("one\ntwo");
-        assertThat(folder.resolve("a.log")).hasContent("three");
+        assertThat(directory.resolve("a.log.1")).hasContent("one\ntwo");
+        assertThat(directory.resolve("a.log")).hasContent("three");
     }
 
     @Test
-    void reloadsDoNotKeepAFileFromBeingRotated() throws IOException {
-        var config = new LogFile(folder.resolve("a.log").toString(), 10, DAY, 0);
+    void reopeningDoesNotPreventRotation() throws IOException {
+        var config = new LogFile(directory.resolve("a.log").toString(), 10, DAY, 0);
         try (var file = new RotatingFile(config, clock)) {
             write(file, "0123456");
-            file.openAgain();
+            file.requestReopen();
             write(file, "more");
-            file.openAgain();
+            file.requestReopen();
             write(file, "next");
         }
-        assertThat(folder.resolve("a.log")).hasContent("next");
+        assertThat(directory.resolve("a.log")).hasContent("next");
     }
 
     /** The directory may be owned by root while the agent runs as another user. */
     @Test
-    void linesGoOnToTheRenamedFileWhenNoOtherCanBeMade() throws IOException {
-        Path inner = Files.createDirectory(folder.resolve("inner"));
+    void keepsWritingToRenamedFileWhenReopenFails() throws IOException {
+        Path inner = Files.createDirectory(directory.resolve("inner"));
         var config = new LogFile(inner.resolve("a.log").toString(), 0, DAY, 0);
         try (var file = new RotatingFile(config, clock)) {
             write(file, "one");
-            Files.move(inner, folder.resolve("moved"));
-            file.openAgain();
+            Files.move(inner, directory.resolve("moved"));
+            file.requestReopen();
             write(file, "two");
         }
-        assertThat(folder.resolve("moved/a.log")).hasContent("one\ntwo");
+        assertThat(directory.resolve("moved/a.log")).hasContent("one\ntwo");
     }
 
     private void log(LogFile config, String... lines) throws IOException {
@@ -153,7 +153,7 @@ class RotatingFileTest {
     }
 
     private List<String> names() throws IOException {
-        try (Stream<Path> files = Files.list(folder)) {
+        try (Stream<Path> files = Files.list(directory)) {
             return files.map(file -> file.getFileName().toString()).sorted().toList();
         }
     }

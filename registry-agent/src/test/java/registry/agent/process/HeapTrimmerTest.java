@@ -21,26 +21,26 @@ class HeapTrimmerTest {
 
     private void grow(long megabytes) {
         size += megabytes * MB;
-        trimmer.look();
+        trimmer.check();
     }
 
-    private void rest() {
+    private void idle() {
         for (int i = 0; i < 20; i++) {
             grow(0);
         }
     }
 
     @BeforeEach
-    void whatTheStartHasLeftIsCollectedAtTheFirstRest() {
+    void collectStartupGarbage() {
         grow(0);
         assertThat(collections).isZero();
-        rest();
+        idle();
         assertThat(collections).isOne();
         collections = 0;
     }
 
     @Test
-    void aHeapThatGrowsIsCollectedWhenItHasGrownByMuch() {
+    void collectsWhenGrowthExceedsBurstAllowance() {
         grow(5);
         grow(32);
         assertThat(collections).isZero();
@@ -50,41 +50,41 @@ class HeapTrimmerTest {
     }
 
     @Test
-    void anAgentAtRestCollectsOnce() {
+    void collectsOnceWhenIdle() {
         live = 13 * MB;
         grow(5);
         grow(0);
         assertThat(collections).isZero();
-        rest();
+        idle();
         assertThat(collections).isOne();
         assertThat(size).isEqualTo(13 * MB);
     }
 
     @Test
-    void aLittleGarbageStays() {
+    void ignoresSmallGrowth() {
         grow(1);
-        rest();
+        idle();
         assertThat(collections).isZero();
     }
 
     @Test
-    void aLargeHeapIsCollectedWhenItHasDoubled() {
+    void collectsLargeHeapOnlyWhenItDoubles() {
         live = 100 * MB;
         grow(100);
         assertThat(collections).isOne();
         grow(90);
-        rest();
+        idle();
         assertThat(collections).isOne();
         grow(11);
         assertThat(collections).isEqualTo(2);
     }
 
     @Test
-    void whatTheJvmCollectedCountsFromThere() {
+    void lowersBaselineWhenJvmShrinksHeap() {
         size = 7 * MB;
-        trimmer.look();
+        trimmer.check();
         grow(2);
-        rest();
+        idle();
         assertThat(collections).isOne();
     }
 }

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 class SystemResolverTest {
     /** The JVM uses the first provider that it finds. */
     @Test
-    void theJvmFindsItBeforeThatOfTheDnsLibrary() {
+    void takesPrecedenceOverDnsjavaProvider() {
         assertThat(ServiceLoader.load(InetAddressResolverProvider.class))
                 .hasSizeGreaterThan(1)
                 .first()
@@ -25,7 +25,7 @@ class SystemResolverTest {
 
     /** Regression test: startup took ten seconds longer when no DNS server responded. */
     @Test
-    void ownNameIsNotWaitedFor() throws UnknownHostException {
+    void timesOutLookupOfLocalHostName() throws UnknownHostException {
         var silent = new CompletableFuture<Stream<InetAddress>>();
         var system =
                 new InetAddressResolver() {

@@ -35,7 +35,7 @@ class SystemdStatusTest {
     private final Peer client = peer(4, false, State.ALIVE);
 
     @Test
-    void aServerSaysWhomItWaitsFor() {
+    void describesBootstrapAndLeaderOnServer() {
         assertThat(SystemdStatus.describe(true, 3, "", List.of(one, client), 0))
                 .isEqualTo("waiting for 2 more servers: 1 of 3 found");
         assertThat(SystemdStatus.describe(true, 3, "", List.of(one, two, dead), 0))
@@ -50,7 +50,7 @@ class SystemdStatusTest {
     }
 
     @Test
-    void aClientAgentSaysWhetherItKnowsAServer() {
+    void describesKnownServersOnClient() {
         assertThat(SystemdStatus.describe(false, 0, "", List.of(client, dead), 2))
                 .isEqualTo("waiting for a server: none is known; 2 services");
         assertThat(SystemdStatus.describe(false, 0, "", List.of(client, one, two), 2))
@@ -59,14 +59,14 @@ class SystemdStatusTest {
 
     /** A listener that never accepts connections simulates a hung agent. */
     @Test
-    void silenceIsNoSignOfLife() throws Exception {
+    void apiIsUnresponsiveWhenRequestTimesOut() throws Exception {
         try (var stuck = new ServerSocket(0, 5, InetAddress.getLoopbackAddress())) {
             var api =
                     RegistryClient.shortLived(
                             URI.create("http://127.0.0.1:" + stuck.getLocalPort()),
                             Map.of(),
                             ClientTls.DEFAULT);
-            assertThat(SystemdStatus.answers(api, Duration.ofMillis(50))).isFalse();
+            assertThat(SystemdStatus.isResponsive(api, Duration.ofMillis(50))).isFalse();
             Thread.ofVirtual()
                     .start(() -> {
                         try {
@@ -77,7 +77,7 @@ class SystemdStatusTest {
                             // The test has ended.
                         }
                     });
-            assertThat(SystemdStatus.answers(api, Duration.ofSeconds(30)))
+            assertThat(SystemdStatus.isResponsive(api, Duration.ofSeconds(30)))
                     .as("a connection that is closed by a limit counts as a response")
                     .isTrue();
         }

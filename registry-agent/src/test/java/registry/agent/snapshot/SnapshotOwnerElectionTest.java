@@ -14,14 +14,14 @@ class SnapshotOwnerElectionTest {
     private static MembershipView.Peer peer(String name, State state, boolean saves) {
         SortedMap<String, String> tags = new TreeMap<>();
         if (saves) {
-            SnapshotOwnerElection.announce(tags);
+            SnapshotOwnerElection.addCandidateTag(tags);
         }
         return new MembershipView.Peer(
                 "", name, "10.0.0.1", true, 8300, state, tags, new TreeMap<>());
     }
 
     @Test
-    void itIsTheFirstOfThoseThatAreAliveAndConfigured() {
+    void selectsFirstLiveCandidateByName() {
         var all =
                 List.of(
                         peer("a", State.ALIVE, false),
@@ -29,9 +29,9 @@ class SnapshotOwnerElectionTest {
                         peer("d", State.ALIVE, true),
                         peer("c", State.ALIVE, true));
         assertThat(all)
-                .filteredOn(peer -> SnapshotOwnerElection.isFirst(all, peer.name()))
+                .filteredOn(peer -> SnapshotOwnerElection.isOwner(all, peer.name()))
                 .extracting(MembershipView.Peer::name)
                 .containsExactly("c");
-        assertThat(SnapshotOwnerElection.isFirst(List.of(), "c")).isFalse();
+        assertThat(SnapshotOwnerElection.isOwner(List.of(), "c")).isFalse();
     }
 }

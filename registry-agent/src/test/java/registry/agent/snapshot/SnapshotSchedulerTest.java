@@ -28,18 +28,18 @@ import registry.server.state.State;
  * verified.
  */
 class SnapshotSchedulerTest {
-    private static final Instant BEGIN = Instant.parse("2026-01-01T00:00:00Z");
+    private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
     private static final Duration HOUR = Duration.ofHours(1);
 
     @TempDir private Path dir;
 
-    private Instant now = BEGIN;
+    private Instant now = START;
     private byte[] archive = {};
     private @Nullable IOException failure;
-    private boolean turn = true;
+    private boolean isOwner = true;
 
     @BeforeEach
-    void anArchive() throws IOException {
+    void createArchive() throws IOException {
         var out = new ByteArrayOutputStream();
         SnapshotArchive.write(
                 new ArchiveInfo("1-7-0", 7, 1, SnapshotArchive.VERSION, "dc1", "n1"),
@@ -54,7 +54,7 @@ class SnapshotSchedulerTest {
                 new SnapshotAgentConfig(HOUR, retain, path, command), dir.resolve("scratch"));
     }
 
-    private SnapshotScheduler schedule(SnapshotStore store) {
+    private SnapshotScheduler scheduler(SnapshotStore store) {
         return new SnapshotScheduler(
                 store,
                 out -> {
@@ -65,14 +65,14 @@ class SnapshotSchedulerTest {
                     out.write(archive, archive.length / 2, archive.length - archive.length / 2);
                 },
                 HOUR,
-                () -> turn,
+                () -> isOwner,
                 () -> now);
     }
 
     /** Saves the given number of snapshots, one hour apart. */
-    private void save(SnapshotScheduler schedule, int times) throws InterruptedException {
+    private void save(SnapshotScheduler scheduler, int times) throws InterruptedException {
         for (int i = 0; i < times; i++) {
-            assertThat(schedule.step()).isEmpty();
+            assertThat(scheduler.saveIfDue()).isEmpty();
             now = now.plus(HOUR);
         }
     }
@@ -88,77 +88,77 @@ class SnapshotSchedulerTest {
     }
 
     @Test
-    void oneIsSavedWhenTheNewestIsAsOldAsTheInterval() throws Exception {
-        var schedule = schedule(store(30, dir, ""));
-        assertThat(schedule.step()).isEmpty();
-        assertThat(schedule.step()).isNull();
+    void savesSnapshotWhenIntervalHasElapsed() throws Exception {
+        var scheduler = scheduler(store(30, dir, ""));
+        assertThat(scheduler.saveIfDue()).isEmpty();
+        assertThat(scheduler.saveIfDue()).isNull();
         now = now.plus(HOUR).minusSeconds(1);
-        assertThat(schedule.step()).isNull();
+        assertThat(scheduler.saveIfDue()).isNull();
         // A new process, such as this one after a restart, continues the same schedule.
-        assertThat(schedule(store(30, dir, "")).step()).isNull();
+        assertThat(scheduler(store(30, dir, "")).saveIfDue()).isNull();
         now = now.plusSeconds(1);
-        assertThat(schedule(store(30, dir, "")).step()).isEmpty();
-        assertThat(schedule.step()).isNull();
-        assertThat(files()).containsExactly(name(BEGIN), name(BEGIN.plus(HOUR)));
-        assertThat(Files.readAllBytes(dir.resolve(name(BEGIN)))).isEqualTo(archive);
+        assertThat(scheduler(store(30, dir, "")).saveIfDue()).isEmpty();
+        assertThat(scheduler.saveIfDue()).isNull();
+        assertThat(files()).containsExactly(name(START), name(START.plus(HOUR)));
+        assertThat(Files.readAllBytes(dir.resolve(name(START)))).isEqualTo(archive);
         assertThat(
                         PosixFilePermissions.toString(
-                                Files.getPosixFilePermissions(dir.resolve(name(BEGIN)))))
+                                Files.getPosixFilePermissions(dir.resolve(name(START)))))
                 .isEqualTo("rw-------");
     }
 
     @Test
-    void soManyAreKept() throws Exception {
+    void retainsConfiguredNumberOfSnapshots() throws Exception {
         Files.writeString(dir.resolve("consul-mine.snap"), "not ours");
-        save(schedule(store(2, dir, "")), 4);
+        save(scheduler(store(2, dir, "")), 4);
         assertThat(files())
                 .containsExactly(
-                        name(BEGIN.plus(HOUR.multipliedBy(2))),
-                        name(BEGIN.plus(HOUR.multipliedBy(3))),
+                        name(START.plus(HOUR.multipliedBy(2))),
+                        name(START.plus(HOUR.multipliedBy(3))),
                         "consul-mine.snap");
     }
 
     @Test
-    void whatFailsLeavesTheOldOnesAndIsTriedAgainSoon() throws Exception {
-        var schedule = schedule(store(1, dir, ""));
-        save(schedule, 1);
+    void keepsOldSnapshotsAndRetriesAfterFailure() throws Exception {
+        var scheduler = scheduler(store(1, dir, ""));
+        save(scheduler, 1);
         failure = new IOException("No space left on device");
-        assertThat(schedule.step()).isEqualTo("No space left on device");
-        assertThat(schedule.step()).isNull();
+        assertThat(scheduler.saveIfDue()).isEqualTo("No space left on device");
+        assertThat(scheduler.saveIfDue()).isNull();
         now = now.plusSeconds(60);
-        assertThat(schedule.step()).isEqualTo("No space left on device");
-        assertThat(files()).containsExactly(name(BEGIN));
+        assertThat(scheduler.saveIfDue()).isEqualTo("No space left on device");
+        assertThat(files()).containsExactly(name(START));
         failure = null;
         now = now.plusSeconds(60);
-        assertThat(schedule.step()).isEmpty();
+        assertThat(scheduler.saveIfDue()).isEmpty();
         assertThat(files()).containsExactly(name(now));
     }
 
     @Test
-    void whatIsNotWholeDoesNotCount() throws Exception {
-        var schedule = schedule(store(1, dir, ""));
-        save(schedule, 1);
+    void discardsCorruptSnapshot() throws Exception {
+        var scheduler = scheduler(store(1, dir, ""));
+        save(scheduler, 1);
         archive[archive.length / 2] ^= 1;
-        assertThat(schedule.step()).startsWith("snapshot verification failed: ");
-        assertThat(files()).containsExactly(name(BEGIN));
+        assertThat(scheduler.saveIfDue()).startsWith("snapshot verification failed: ");
+        assertThat(files()).containsExactly(name(START));
     }
 
     @Test
-    void whatAKilledProcessHasLeftGoesAfterAnHour() throws Exception {
+    void deletesAbandonedPartialFileAfterOneHour() throws Exception {
         Path left = Files.write(dir.resolve("consul-1.snap.partial"), new byte[] {1});
-        var schedule = schedule(store(1, dir, ""));
+        var scheduler = scheduler(store(1, dir, ""));
         now = Files.getLastModifiedTime(left).toInstant().plusSeconds(60);
-        save(schedule, 1);
+        save(scheduler, 1);
         assertThat(left).exists();
-        save(schedule, 1);
+        save(scheduler, 1);
         assertThat(left).doesNotExist();
     }
 
     @Test
-    void aCommandTakesItAway() throws Exception {
-        Path away = dir.resolve("away");
-        store(1, null, "cp \"$SNAPSHOT_FILE\" " + away).save(out -> out.write(archive), now);
-        assertThat(away).hasBinaryContent(archive);
+    void passesSnapshotToCommandAndDeletesLocalCopy() throws Exception {
+        Path copy = dir.resolve("away");
+        store(1, null, "cp \"$SNAPSHOT_FILE\" " + copy).save(out -> out.write(archive), now);
+        assertThat(copy).hasBinaryContent(archive);
         assertThat(dir.resolve("scratch")).isEmptyDirectory();
         SnapshotStore failing = store(1, null, "echo no bucket; exit 3");
         assertThatThrownBy(() -> failing.save(out -> out.write(archive), now))
@@ -166,17 +166,17 @@ class SnapshotSchedulerTest {
     }
 
     @Test
-    void theMetricIsShownWhereTheTurnIs() throws Exception {
-        Map<String, Double> shown = new HashMap<>();
-        var schedule = schedule(store(1, dir, ""));
-        save(schedule, 1);
-        schedule.read((name, value, labels) -> shown.put(name, value));
-        assertThat(shown)
-                .containsEntry("snapshot_agent.last_success", (double) BEGIN.getEpochSecond())
+    void reportsMetricsOnlyOnOwner() throws Exception {
+        Map<String, Double> gauges = new HashMap<>();
+        var scheduler = scheduler(store(1, dir, ""));
+        save(scheduler, 1);
+        scheduler.read((name, value, labels) -> gauges.put(name, value));
+        assertThat(gauges)
+                .containsEntry("snapshot_agent.last_success", (double) START.getEpochSecond())
                 .containsEntry("snapshot_agent.failures", 0.0);
-        shown.clear();
-        turn = false;
-        schedule.read((name, value, labels) -> shown.put(name, value));
-        assertThat(shown).isEmpty();
+        gauges.clear();
+        isOwner = false;
+        scheduler.read((name, value, labels) -> gauges.put(name, value));
+        assertThat(gauges).isEmpty();
     }
 }

@@ -14,7 +14,7 @@ final class AgentTokensTest {
     @TempDir private Path dir;
 
     @Test
-    void tokenSetOverHttpSurvivesARestartAndOnlyItsOwnerReadsIt() throws IOException {
+    void persistsHttpTokenInOwnerOnlyFile() throws IOException {
         Map<AgentTokenType, String> configured = Map.of(AgentTokenType.AGENT, "file");
         new AgentTokens(dir, configured).set(AgentTokenType.AGENT, "http");
 
@@ -29,7 +29,7 @@ final class AgentTokensTest {
     }
 
     @Test
-    void defaultTokenStandsInForDnsAndOneOfItsOwnForTheNode() throws IOException {
+    void fallsBackToDefaultTokenForDnsAndNodeSecretForAgent() throws IOException {
         var tokens = new AgentTokens(dir, Map.of(AgentTokenType.DEFAULT, "d"));
 
         assertThat(tokens.secret(AgentTokenType.AGENT)).hasSize(36);
@@ -38,7 +38,7 @@ final class AgentTokensTest {
     }
 
     @Test
-    void nodeHasTheSameSecretAfterARestartAndAnotherInANewDirectory() throws IOException {
+    void nodeSecretIsStablePerDataDirectory() throws IOException {
         String secret = new AgentTokens(dir, Map.of()).nodeSecret();
 
         assertThat(new AgentTokens(dir, Map.of()).nodeSecret()).isEqualTo(secret);
@@ -48,7 +48,7 @@ final class AgentTokensTest {
     }
 
     @Test
-    void fileOfAConsulIsRead() throws IOException {
+    void readsConsulTokenFile() throws IOException {
         Files.writeString(
                 dir.resolve("acl-tokens.json"),
                 "{\"agent\":\"a\",\"agent_master\":\"m\",\"default\":\"\"}");

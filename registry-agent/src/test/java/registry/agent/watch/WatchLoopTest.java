@@ -27,10 +27,10 @@ import registry.common.tls.ClientTls;
 
 class WatchLoopTest {
     private final LinkedBlockingQueue<String> handled = new LinkedBlockingQueue<>();
-    private final List<Duration> pauses = Collections.synchronizedList(new ArrayList<>());
+    private final List<Duration> delays = Collections.synchronizedList(new ArrayList<>());
     private FakeAgent agent;
     private final Map<String, String> saved = new ConcurrentHashMap<>();
-    private volatile Runnable pause = () -> {};
+    private volatile Runnable onSleep = () -> {};
     private Thread thread;
 
     @BeforeEach
@@ -63,8 +63,8 @@ class WatchLoopTest {
                                 watch(json).type(), saved.get("w"), seen -> saved.put("w", seen)),
                         (e, retry) -> {},
                         time -> {
-                            pauses.add(time);
-                            pause.run();
+                            delays.add(time);
+                            onSleep.run();
                         });
         thread =
                 Thread.ofVirtual()
@@ -99,12 +99,12 @@ class WatchLoopTest {
                 "{\"type\": \"checks\", \"state\": \"critical\"} | /v1/health/state/critical",
                 "{\"type\": \"checks\", \"service\": \"web\"} | /v1/health/checks/web"
             })
-    void eachTypeHasItsQuery(String json, String target) {
+    void buildsQueryForEachWatchType(String json, String target) {
         assertThat(WatchPlan.of(watch(json)).target()).isEqualTo(target);
     }
 
     @Test
-    void theFirstResultAndEachChangeAreHandled() throws InterruptedException {
+    void handlesFirstResultAndEachChange() throws InterruptedException {
         agent.set(3, 200, "{\"web\":[]}");
         run("{\"type\": \"services\"}");
         assertThat(next()).isEqualTo("3 {\"web\":[]}");
@@ -116,7 +116,7 @@ class WatchLoopTest {
 
     // The index of the event list uses all 64 bits.
     @Test
-    void eventsAreHandledOnceAndNotThoseBeforeTheWatch() throws InterruptedException {
+    void handlesEachNewEventOnceAndSkipsPastEvents() throws InterruptedException {
         agent.set(-3, 200, "[{\"ID\":\"a\"}]");
         String watch = "{\"type\": \"event\", \"name\": \"deploy\"}";
         run(watch);
@@ -129,7 +129,7 @@ class WatchLoopTest {
                         "/v1/event/list?name=deploy",
                         "/v1/event/list?name=deploy&index=18446744073709551613",
                         "/v1/event/list?name=deploy&index=18446744073709551614");
-        end();
+        stopWatch();
         // An agent loses its events when it restarts, and may receive some again from other
         // members.
         agent.set(1, 200, "[]");
@@ -137,24 +137,24 @@ class WatchLoopTest {
         await().until(() -> agent.requests().size() == 5);
         agent.set(-4, 200, "[{\"ID\":\"b\"},{\"ID\":\"c\"}]");
         assertThat(next()).isEqualTo("-4 [{\"ID\":\"c\"}]");
-        assertThat(pauses).isEmpty();
+        assertThat(delays).isEmpty();
     }
 
     @Test
-    void aRestartHandlesOnlyWhatHasChanged() throws InterruptedException {
+    void handlesOnlyRealChangesAfterRestart() throws InterruptedException {
         agent.set(3, 200, "[{\"Node\":\"a\",\"ModifyIndex\":3}]");
         run("{\"type\": \"nodes\"}");
         assertThat(next()).startsWith("3 ");
         await().until(() -> saved.size() == 1);
-        end();
+        stopWatch();
         // While the agent is down, its node is missing from the result.
         agent.set(4, 200, "[]");
-        pause = () -> agent.set(5, 200, "[{\"Node\":\"a\",\"ModifyIndex\":5}]");
+        onSleep = () -> agent.set(5, 200, "[{\"Node\":\"a\",\"ModifyIndex\":5}]");
         run("{\"type\": \"nodes\"}");
         await().until(() -> agent.requests().getLast().endsWith("index=5"));
         agent.set(6, 200, "[{\"Node\":\"b\",\"ModifyIndex\":6}]");
         assertThat(next()).startsWith("6 ");
-        pause = () -> {};
+        onSleep = () -> {};
         agent.set(7, 200, "[]");
         assertThat(next()).startsWith("7 ");
         await().until(() -> agent.requests().getLast().endsWith("index=7"));
@@ -162,13 +162,13 @@ class WatchLoopTest {
         assertThat(next()).startsWith("8 ");
     }
 
-    private void end() throws InterruptedException {
+    private void stopWatch() throws InterruptedException {
         thread.interrupt();
         thread.join();
     }
 
     @Test
-    void anUnchangedResultIsNotHandledAgain() throws InterruptedException {
+    void skipsUnchangedResult() throws InterruptedException {
         agent.set(3, 200, "{\"a\":[]}");
         run("{\"type\": \"services\"}");
         next();
@@ -181,7 +181,7 @@ class WatchLoopTest {
     // After a snapshot restore the index can go backward. The watch must reset it, or it would
     // block on an index that is far in the future.
     @Test
-    void anIndexThatFallsBeginsAnew() throws InterruptedException {
+    void resetsIndexWhenItGoesBackward() throws InterruptedException {
         agent.set(900, 200, "{\"a\":[]}");
         run("{\"type\": \"services\"}");
         next();
@@ -198,25 +198,25 @@ class WatchLoopTest {
     }
 
     @Test
-    void errorsAreWaitedOutAndTheQueryBeginsAnew() throws InterruptedException {
+    void retriesFailedQueryWithBackoff() throws InterruptedException {
         agent.set(3, 500, "No cluster leader");
         run("{\"type\": \"services\"}");
-        await().until(() -> pauses.size() >= 3);
-        assertThat(pauses)
+        await().until(() -> delays.size() >= 3);
+        assertThat(delays)
                 .startsWith(Duration.ofSeconds(5), Duration.ofSeconds(20), Duration.ofSeconds(45));
         agent.set(4, 200, "{}");
         assertThat(next()).isEqualTo("4 {}");
     }
 
     @Test
-    void pausesGrowToThreeMinutes() {
-        assertThat(WatchLoop.retry(1)).isEqualTo(Duration.ofSeconds(5));
-        assertThat(WatchLoop.retry(6)).isEqualTo(Duration.ofMinutes(3));
-        assertThat(WatchLoop.retry(100_000)).isEqualTo(Duration.ofMinutes(3));
+    void capsBackoffAtThreeMinutes() {
+        assertThat(WatchLoop.retryDelay(1)).isEqualTo(Duration.ofSeconds(5));
+        assertThat(WatchLoop.retryDelay(6)).isEqualTo(Duration.ofMinutes(3));
+        assertThat(WatchLoop.retryDelay(100_000)).isEqualTo(Duration.ofMinutes(3));
     }
 
     @Test
-    void aKeyIsOnePairOrNull() throws InterruptedException {
+    void keyWatchReturnsSinglePairOrNull() throws InterruptedException {
         agent.set(2, 404, "");
         run("{\"type\": \"key\", \"key\": \"k\"}");
         assertThat(next()).isEqualTo("2 null");
@@ -230,7 +230,7 @@ class WatchLoopTest {
     }
 
     @Test
-    void aHandlerMayEndTheWatch() throws Exception {
+    void stopsWhenHandlerThrows() throws Exception {
         var loop =
                 new WatchLoop(
                         watch("{\"type\": \"services\"}"),

@@ -80,7 +80,7 @@ class WatchRunnerTest {
     }
 
     @Test
-    void aProgramGetsJsonAndTheIndex() {
+    void passesJsonAndIndexToCommand() {
         agent.set(3, 200, "{\"web\": []}");
         watchRunner.reload(List.of(appending("a")));
         await().untilAsserted(() -> assertThat(text("a")).isEqualTo("3\n{\"web\":[]}\n"));
@@ -90,7 +90,7 @@ class WatchRunnerTest {
     }
 
     @Test
-    void anOldHandlerIsAShellScript() {
+    void runsLegacyHandlerInShell() {
         watchRunner.reload(
                 List.of(
                         watch(
@@ -102,7 +102,7 @@ class WatchRunnerTest {
     }
 
     @Test
-    void anHttpHandlerIsCalled() {
+    void callsHttpHandler() {
         agent.set(3, 200, "{\"web\": []}");
         watchRunner.reload(
                 List.of(
@@ -114,7 +114,7 @@ class WatchRunnerTest {
     }
 
     @Test
-    void unchangedWatchesGoOnAtAReload() {
+    void keepsUnchangedWatchesRunningOnReload() {
         watchRunner.reload(List.of(appending("a"), appending("b")));
         await().untilAsserted(() -> assertThat(text("a") + text("b")).isEqualTo("1\n{}\n1\n{}\n"));
         watchRunner.reload(List.of(appending("a"), appending("c")));
@@ -126,7 +126,7 @@ class WatchRunnerTest {
     }
 
     @Test
-    void aRestartRunsNoHandlerWithoutAChangeAndANewWatchItsOwn() {
+    void runsOnlyNewWatchesAfterRestartWithoutChanges() {
         watchRunner.reload(List.of(appending("a"), appending("b")));
         await().untilAsserted(() -> assertThat(text("a") + text("b")).isEqualTo("1\n{}\n1\n{}\n"));
         await().until(() -> agent.requests().size() == 4);
@@ -141,7 +141,7 @@ class WatchRunnerTest {
     }
 
     @Test
-    void closingEndsAHungHandlerWithItsChildren() throws IOException {
+    void closeKillsHungHandlerAndItsChildren() throws IOException {
         Path pids = directory.resolve("pids");
         watchRunner.reload(
                 List.of(
@@ -159,7 +159,7 @@ class WatchRunnerTest {
     // A command such as "service haproxy reload" leaves a background process that keeps the output
     // pipe open.
     @Test
-    void whatAProgramLeavesRunningDoesNotHoldUpTheWatch() throws Exception {
+    void backgroundProcessDoesNotBlockWatch() throws Exception {
         var output = new ArrayList<String>();
         var handler =
                 new ScriptWatchHandler(
@@ -174,14 +174,14 @@ class WatchRunnerTest {
     }
 
     @Test
-    void aProgramThatDoesNotReadItsInputIsFine() throws Exception {
+    void succeedsWhenCommandIgnoresInput() throws Exception {
         var big = JsonNodeFactory.instance.objectNode().put("x", "y".repeat(1 << 20));
         var handler = new ScriptWatchHandler(List.of("/bin/sh", "-c", "exit 0"), text -> {});
         assertThat(handler.handle(1, big)).isTrue();
     }
 
     @Test
-    void failuresAreToldInGosWords() {
+    void reportsFailuresWithGoMessages() {
         var nothing = JsonNodeFactory.instance.objectNode();
         assertThatThrownBy(() ->
                         new ScriptWatchHandler(List.of("nonexistent-program"), null)

@@ -46,20 +46,20 @@ final class CachedService {
      * disappear within this period are treated as having disappeared together, because a mass
      * deregistration usually spans several responses.
      */
-    private static final Duration TOGETHER = Duration.ofSeconds(2);
+    private static final Duration DEREGISTRATION_GRACE_PERIOD = Duration.ofSeconds(2);
 
     /**
      * The index recorded when the registry has gone back to an older state that has no instances.
      * It is the largest unsigned value, so later empty responses are not mistaken for
      * deregistrations either.
      */
-    private static final long LOST = -1;
+    private static final long DATA_LOST_INDEX = -1;
 
     /**
      * The query and the settings that produced these instances, used to detect a configuration
      * change.
      */
-    final String question;
+    final String query;
 
     /** The configuration that last used this entry; null until it is first used. */
     @Nullable ServiceConfig service;
@@ -70,65 +70,67 @@ final class CachedService {
     private final boolean restored;
     private List<DesiredServer> lastGood = List.of();
     private final Map<Endpoint, Instant> drainingSince = new HashMap<>();
-    private final Map<Endpoint, Left> recent = new LinkedHashMap<>();
+    private final Map<Endpoint, RecentInstance> recent = new LinkedHashMap<>();
     private List<SkippedInstance> skipped = List.of();
     private Set<Endpoint> critical = Set.of();
     private @Nullable Instant emptySince;
-    private @Nullable Instant goneSince;
+    private @Nullable Instant deregisteredSince;
     private long index;
     private @Nullable Instant lastResponseAt;
     private @Nullable String error;
 
-    private record Left(DesiredServer member, Instant at) {}
+    private record RecentInstance(DesiredServer instance, Instant lastSeenAt) {}
 
-    CachedService(String question, boolean restored) {
-        this.question = question;
+    CachedService(String query, boolean restored) {
+        this.query = query;
         this.restored = restored;
     }
 
     /** Applies a response from the registry, and returns whether it is the first since startup. */
-    boolean answered(HealthResponse answer, long newIndex, Instant now) {
+    boolean applyResponse(HealthResponse response, long newIndex, Instant now) {
         boolean isFirst = lastResponseAt == null;
         if (emptySince == null) {
-            lastGood.forEach(member -> recent.put(member.endpoint(), new Left(member, now)));
-        } else if (isGone(now)) {
+            lastGood.forEach(
+                    member -> recent.put(member.endpoint(), new RecentInstance(member, now)));
+        } else if (isDeregistered(now)) {
             lastGood = List.of();
         }
         recent.values()
-                .removeIf(left ->
-                        left.at().plus(TOGETHER).isBefore(now)
-                                && !answer.failing().contains(left.member().endpoint()));
+                .removeIf(entry ->
+                        entry.lastSeenAt().plus(DEREGISTRATION_GRACE_PERIOD).isBefore(now)
+                                && !response.failing().contains(entry.instance().endpoint()));
         lastResponseAt = now;
         error = null;
-        skipped = answer.skipped();
-        critical = answer.critical();
+        skipped = response.skipped();
+        critical = response.critical();
         // A lower index means that the registry was restored from a snapshot or replaced.
-        boolean isLost = Long.compareUnsigned(newIndex, index) < 0;
-        index = isLost && answer.members().isEmpty() ? LOST : newIndex;
-        if (!answer.members().isEmpty()) {
-            answer.members().forEach(member -> recent.remove(member.endpoint()));
-            lastGood = answer.members();
+        boolean indexWentBackward = Long.compareUnsigned(newIndex, index) < 0;
+        index = indexWentBackward && response.instances().isEmpty() ? DATA_LOST_INDEX : newIndex;
+        if (!response.instances().isEmpty()) {
+            response.instances().forEach(member -> recent.remove(member.endpoint()));
+            lastGood = response.instances();
             emptySince = null;
-            goneSince = null;
+            deregisteredSince = null;
             return isFirst;
         }
         if (emptySince == null) {
             emptySince = now;
-            lastGood = recent.values().stream().map(Left::member).toList();
+            lastGood = recent.values().stream().map(RecentInstance::instance).toList();
         }
-        if (isLost || !answer.failing().isEmpty()) {
-            goneSince = null;
-        } else if (goneSince == null) {
-            goneSince = now;
+        if (indexWentBackward || !response.failing().isEmpty()) {
+            deregisteredSince = null;
+        } else if (deregisteredSince == null) {
+            deregisteredSince = now;
         }
-        keep(endpoint ->
-                answer.failing().contains(endpoint)
-                        || (isLost || goneSince != null) && !answer.others().contains(endpoint));
+        retain(endpoint ->
+                response.failing().contains(endpoint)
+                        || (indexWentBackward || deregisteredSince != null)
+                                && !response.unselected().contains(endpoint));
         return isFirst;
     }
 
     /** Keeps only the matching instances, and returns whether any were removed. */
-    private boolean keep(Predicate<Endpoint> kept) {
+    private boolean retain(Predicate<Endpoint> kept) {
         int before = lastGood.size();
         lastGood = lastGood.stream().filter(member -> kept.test(member.endpoint())).toList();
         return lastGood.size() < before;
@@ -138,27 +140,28 @@ final class CachedService {
      * If this service has no healthy instance, drops the addresses that now belong to {@code
      * other}. Returns whether any were dropped.
      */
-    boolean yieldTo(CachedService other) {
+    boolean dropAddressesUsedBy(CachedService other) {
         return emptySince != null
                 && !lastGood.isEmpty()
                 && other.emptySince == null
                 && !name().equals(other.name())
-                && keep(endpoint ->
+                && retain(endpoint ->
                         other.lastGood.stream()
                                 .noneMatch(member -> member.endpoint().equals(endpoint)));
     }
 
     private String name() {
-        return service == null ? question : service.service();
+        return service == null ? query : service.service();
     }
 
     /** Returns whether the last instances were deregistered and the grace period has passed. */
-    private boolean isGone(Instant now) {
-        return goneSince != null && goneSince.plus(TOGETHER).isBefore(now);
+    private boolean isDeregistered(Instant now) {
+        return deregisteredSince != null
+                && deregisteredSince.plus(DEREGISTRATION_GRACE_PERIOD).isBefore(now);
     }
 
-    void failed(String why) {
-        error = why;
+    void recordFailure(String reason) {
+        error = reason;
     }
 
     boolean isCritical(Endpoint endpoint) {
@@ -169,7 +172,7 @@ final class CachedService {
         return lastResponseAt != null || restored;
     }
 
-    boolean isAsked() {
+    boolean wasQueried() {
         return lastResponseAt != null || error != null;
     }
 
@@ -182,29 +185,29 @@ final class CachedService {
      * Returns the instances to serve, without those whose drain time has passed. Returns an empty
      * optional if the instances are not known yet.
      */
-    Optional<List<DesiredServer>> members(ServiceConfig service, Instant now) {
+    Optional<List<DesiredServer>> instances(ServiceConfig service, Instant now) {
         if (!isKnown()) {
             return Optional.empty();
         }
         if (emptySince != null && !now.isBefore(emptySince.plus(service.onEmpty()))
-                || isGone(now)) {
+                || isDeregistered(now)) {
             return Optional.of(List.of());
         }
-        List<DesiredServer> members = new ArrayList<>();
+        List<DesiredServer> instances = new ArrayList<>();
         Set<Endpoint> draining = new HashSet<>();
         for (DesiredServer member : lastGood) {
             if (!member.draining()) {
-                members.add(member);
+                instances.add(member);
                 continue;
             }
             draining.add(member.endpoint());
             drainingSince.putIfAbsent(member.endpoint(), now);
             if (!isExpired(member.endpoint(), service, now)) {
-                members.add(member);
+                instances.add(member);
             }
         }
         drainingSince.keySet().retainAll(draining);
-        return Optional.of(List.copyOf(members));
+        return Optional.of(List.copyOf(instances));
     }
 
     /** Returns the addresses of the instances whose drain time has passed. */
@@ -219,29 +222,31 @@ final class CachedService {
         return since != null && !now.isBefore(since.plus(service.drain()));
     }
 
-    DesiredState.View view(List<DesiredServer> members) {
-        boolean stale = !members.isEmpty() && (emptySince != null || lastResponseAt == null);
-        String why =
-                error == null && stale && index == LOST
+    DesiredState.View view(List<DesiredServer> instances) {
+        boolean stale = !instances.isEmpty() && (emptySince != null || lastResponseAt == null);
+        String reason =
+                error == null && stale && index == DATA_LOST_INDEX
                         ? "the registry's index went backward and it lists no instances; it may "
                                 + "have lost data"
                         : error;
-        return new DesiredState.View(members, skipped, lastResponseAt, why, stale);
+        return new DesiredState.View(instances, skipped, lastResponseAt, reason, stale);
     }
 
     /** Returns the state to persist, in the format that {@link #fromJson} reads. */
-    JsonNode saved() {
+    JsonNode toJson() {
         ObjectNode root =
-                Json.mapper().createObjectNode().put("question", question).put("index", index);
+                Json.mapper().createObjectNode().put("question", query).put("index", index);
         if (emptySince != null) {
             root.put("emptySince", emptySince.toEpochMilli());
         }
         resolved.forEach((host, address) ->
                 root.withObjectProperty("resolved").put(host, address.getHostAddress()));
-        ArrayNode members = root.putArray("members");
-        for (DesiredServer member : goneSince == null ? lastGood : List.<DesiredServer>of()) {
+        ArrayNode instances = root.putArray("members");
+        for (DesiredServer member :
+                deregisteredSince == null ? lastGood : List.<DesiredServer>of()) {
             ObjectNode row =
-                    members.addObject()
+                    instances
+                            .addObject()
                             .put("address", member.endpoint().addressText())
                             .put("port", member.endpoint().port())
                             .put("weight", member.weight())
@@ -256,19 +261,19 @@ final class CachedService {
         return root;
     }
 
-    static CachedService restored(JsonNode root) {
-        var known = new CachedService(root.path("question").asText(), true);
-        List<DesiredServer> members = new ArrayList<>();
+    static CachedService fromJson(JsonNode root) {
+        var cached = new CachedService(root.path("question").asText(), true);
+        List<DesiredServer> instances = new ArrayList<>();
         for (JsonNode row : root.path("members")) {
             int port = row.path("port").asInt();
             var address = Endpoint.parseAddress(row.path("address").asText());
             if (address.isPresent() && port >= 1 && port <= 65535) {
                 var endpoint = new Endpoint(address.get(), port);
                 if (row.has("drainingSince")) {
-                    known.drainingSince.put(
+                    cached.drainingSince.put(
                             endpoint, Instant.ofEpochMilli(row.path("drainingSince").asLong()));
                 }
-                members.add(
+                instances.add(
                         new DesiredServer(
                                 endpoint,
                                 Math.max(0, row.path("weight").asInt(1)),
@@ -277,17 +282,17 @@ final class CachedService {
                                 row.path("subset").asInt()));
             }
         }
-        known.lastGood = List.copyOf(members);
+        cached.lastGood = List.copyOf(instances);
         Map<String, InetAddress> resolved = new HashMap<>();
         for (Map.Entry<String, JsonNode> host : root.path("resolved").properties()) {
             Endpoint.parseAddress(host.getValue().asText())
                     .ifPresent(address -> resolved.put(host.getKey(), address));
         }
-        known.resolved = resolved;
-        known.index = root.path("index").asLong();
+        cached.resolved = resolved;
+        cached.index = root.path("index").asLong();
         if (root.has("emptySince")) {
-            known.emptySince = Instant.ofEpochMilli(root.path("emptySince").asLong());
+            cached.emptySince = Instant.ofEpochMilli(root.path("emptySince").asLong());
         }
-        return known;
+        return cached;
     }
 }

@@ -21,17 +21,17 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
  */
 public final class CatalogWatches implements AutoCloseable {
     private final DesiredState desired;
-    private final Consumer<String> changed;
+    private final Consumer<String> onChange;
 
     @GuardedBy("this")
-    private final Map<ServiceConfig, Running> watches = new HashMap<>();
+    private final Map<ServiceConfig, RunningWatch> watches = new HashMap<>();
 
     @GuardedBy("this")
     private List<?> agentSettings = List.of();
 
     private volatile List<RegistryClient> clients = List.of();
 
-    private record Running(ServiceWatch watch, Thread thread) {
+    private record RunningWatch(ServiceWatch watch, Thread thread) {
         void stop() {
             thread.interrupt();
             watch.close();
@@ -44,16 +44,16 @@ public final class CatalogWatches implements AutoCloseable {
      * @param onChange called on a background thread with the key of each service whose instances
      *     have changed
      */
-    public CatalogWatches(DesiredState desired, Consumer<String> changed) {
+    public CatalogWatches(DesiredState desired, Consumer<String> onChange) {
         this.desired = desired;
-        this.changed = changed;
+        this.onChange = onChange;
     }
 
     /**
      * Watches exactly the services of {@code config}. The watches of unchanged services keep
      * running, because reading thousands of instances again would delay changes.
      */
-    public synchronized void follow(ControllerConfig config) {
+    public synchronized void watch(ControllerConfig config) {
         List<?> settings =
                 Arrays.asList(
                         config.agents(), config.token(), config.agentsTls(), config.waitTime());
@@ -65,12 +65,13 @@ public final class CatalogWatches implements AutoCloseable {
         Set<ServiceConfig> obsolete = new HashSet<>(watches.keySet());
         config.services().forEach(obsolete::remove);
         obsolete.forEach(service -> Objects.requireNonNull(watches.remove(service)).stop());
-        desired.follow(config.services());
+        desired.retainServices(config.services());
         for (ServiceConfig service : config.services()) {
             if (!watches.containsKey(service)) {
-                var watch = new ServiceWatch(clients, service, config.waitTime(), desired, changed);
+                var watch =
+                        new ServiceWatch(clients, service, config.waitTime(), desired, onChange);
                 Thread thread = Thread.ofVirtual().name("watch-" + service.key()).start(watch);
-                watches.put(service, new Running(watch, thread));
+                watches.put(service, new RunningWatch(watch, thread));
             }
         }
     }
@@ -109,14 +110,14 @@ public final class CatalogWatches implements AutoCloseable {
      *
      * @throws IOException if no agent returns a usable response for a service
      */
-    public static DesiredState ask(ControllerConfig config)
+    public static DesiredState fetch(ControllerConfig config)
             throws IOException, InterruptedException {
         DesiredState desired = DesiredState.of(config);
         List<RegistryClient> clients = clients(config);
         for (ServiceConfig service : config.services()) {
             try (var watch =
                     new ServiceWatch(clients, service, config.waitTime(), desired, _ -> {})) {
-                watch.once();
+                watch.queryOnce();
             }
         }
         return desired;
@@ -124,7 +125,7 @@ public final class CatalogWatches implements AutoCloseable {
 
     @Override
     public synchronized void close() {
-        watches.values().forEach(Running::stop);
+        watches.values().forEach(RunningWatch::stop);
         watches.clear();
         clients.forEach(RegistryClient::close);
     }

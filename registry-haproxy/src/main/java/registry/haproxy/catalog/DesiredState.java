@@ -51,7 +51,7 @@ public final class DesiredState {
      *     reports no healthy instance or has not responded since startup
      */
     public record View(
-            List<DesiredServer> members,
+            List<DesiredServer> instances,
             List<SkippedInstance> skipped,
             @Nullable Instant lastResponseAt,
             @Nullable String error,
@@ -80,7 +80,7 @@ public final class DesiredState {
         try {
             JsonNode saved = Json.mapper().readTree(Files.readAllBytes(file));
             for (Map.Entry<String, JsonNode> service : saved.properties()) {
-                services.put(service.getKey(), CachedService.restored(service.getValue()));
+                services.put(service.getKey(), CachedService.fromJson(service.getValue()));
             }
         } catch (IOException e) {
             LOG.warn(
@@ -97,37 +97,37 @@ public final class DesiredState {
      *
      * @param index the {@code X-Consul-Index} of the response, unsigned
      */
-    public synchronized Set<String> answered(
-            ServiceConfig service, HealthResponse answer, long index) {
+    public synchronized Set<String> applyResponse(
+            ServiceConfig service, HealthResponse response, long index) {
         Set<String> changed = new LinkedHashSet<>();
         if (Thread.currentThread().isInterrupted()) {
             return changed;
         }
-        Optional<List<DesiredServer>> before = members(service);
-        boolean isFirst = asked(service).answered(answer, index, clock.instant());
+        Optional<List<DesiredServer>> before = instances(service);
+        boolean isFirst = entryForUpdate(service).applyResponse(response, index, clock.instant());
         // A service without healthy instances must not send its clients to an old address that
         // another service has taken over.
-        services.forEach((key, empty) -> {
+        services.forEach((key, candidate) -> {
             for (CachedService other : services.values()) {
-                if (empty.yieldTo(other)) {
+                if (candidate.dropAddressesUsedBy(other)) {
                     changed.add(key);
                 }
             }
         });
-        if (isFirst || !members(service).equals(before)) {
+        if (isFirst || !instances(service).equals(before)) {
             changed.add(service.key());
         }
         return changed;
     }
 
     /** Removes all services other than the given ones. */
-    synchronized void follow(List<ServiceConfig> followed) {
-        services.keySet().retainAll(followed.stream().map(ServiceConfig::key).toList());
+    synchronized void retainServices(List<ServiceConfig> retained) {
+        services.keySet().retainAll(retained.stream().map(ServiceConfig::key).toList());
     }
 
-    synchronized void failed(ServiceConfig service, URI agent, String why) {
+    synchronized void recordFailure(ServiceConfig service, URI agent, String reason) {
         if (!Thread.currentThread().isInterrupted()) {
-            asked(service).failed(agent + ": " + why);
+            entryForUpdate(service).recordFailure(agent + ": " + reason);
         }
     }
 
@@ -135,8 +135,8 @@ public final class DesiredState {
      * Returns the instances to serve, with HAProxy weights. Returns an empty optional if the
      * instances are not known yet, and an empty list if there are none.
      */
-    public synchronized Optional<List<DesiredServer>> members(ServiceConfig service) {
-        return members(service, _ -> true);
+    public synchronized Optional<List<DesiredServer>> instances(ServiceConfig service) {
+        return instances(service, _ -> true);
     }
 
     /**
@@ -145,34 +145,34 @@ public final class DesiredState {
      *
      * @param isUp whether HAProxy can currently send requests to an address
      */
-    public synchronized Optional<List<DesiredServer>> members(
+    public synchronized Optional<List<DesiredServer>> instances(
             ServiceConfig service, Predicate<Endpoint> isUp) {
-        return known(service)
-                .members(service, clock.instant())
-                .map(members -> ServerWeights.assign(members, service.split(), isUp));
+        return entryFor(service)
+                .instances(service, clock.instant())
+                .map(instances -> ServerWeights.assign(instances, service.split(), isUp));
     }
 
     /** Returns the last addresses of the service's host names, even if its selectors changed. */
     synchronized Map<String, InetAddress> resolved(String serviceKey) {
-        CachedService known = services.get(serviceKey);
-        return known == null ? Map.of() : known.resolved;
+        CachedService cached = services.get(serviceKey);
+        return cached == null ? Map.of() : cached.resolved;
     }
 
     /** Stores the addresses of the service's host names, unless the thread is interrupted. */
     synchronized void setResolved(ServiceConfig service, Map<String, InetAddress> addresses) {
         if (!Thread.currentThread().isInterrupted()) {
-            asked(service).resolved = addresses;
+            entryForUpdate(service).resolved = addresses;
         }
     }
 
     /** Returns the addresses of the draining instances whose drain time has passed. */
     public synchronized Set<Endpoint> expired(ServiceConfig service) {
-        return known(service).expired(service, clock.instant());
+        return entryFor(service).expired(service, clock.instant());
     }
 
     /** Returns whether the last response of the registry reported the instance as critical. */
     public synchronized boolean isCritical(ServiceConfig service, Endpoint endpoint) {
-        return known(service).isCritical(endpoint);
+        return entryFor(service).isCritical(endpoint);
     }
 
     /**
@@ -180,17 +180,17 @@ public final class DesiredState {
      * Returns an empty list for an unknown service.
      */
     public synchronized List<DesiredServer> lastKnownInstances(String serviceKey) {
-        CachedService known = services.get(serviceKey);
-        return known == null ? List.of() : known.lastGood();
+        CachedService cached = services.get(serviceKey);
+        return cached == null ? List.of() : cached.lastGood();
     }
 
     public synchronized boolean isKnown(ServiceConfig service) {
-        return known(service).isKnown();
+        return entryFor(service).isKnown();
     }
 
     /** Returns whether a query for the service has succeeded or failed since startup. */
-    public synchronized boolean isAsked(ServiceConfig service) {
-        return known(service).isAsked();
+    public synchronized boolean wasQueried(ServiceConfig service) {
+        return entryFor(service).wasQueried();
     }
 
     /** Returns the keys of the cached services, in the order in which they were added. */
@@ -199,20 +199,20 @@ public final class DesiredState {
     }
 
     public synchronized View view(ServiceConfig service) {
-        return known(service).view(members(service).orElse(List.of()));
+        return entryFor(service).view(instances(service).orElse(List.of()));
     }
 
     /** Persists the last known instances if they have changed. Blocks until the file is fsynced. */
     public void save() throws IOException {
         // The lock is not held during the fsync, which would delay changes.
-        AtomicFile.write(file, Json.write(saved()));
+        AtomicFile.write(file, Json.write(toJson()));
     }
 
-    private synchronized JsonNode saved() {
+    private synchronized JsonNode toJson() {
         ObjectNode root = Json.mapper().createObjectNode();
-        services.forEach((key, known) -> {
-            if (known.isKnown()) {
-                root.set(key, known.saved());
+        services.forEach((key, cached) -> {
+            if (cached.isKnown()) {
+                root.set(key, cached.toJson());
             }
         });
         return root;
@@ -223,10 +223,10 @@ public final class DesiredState {
      * key but a different query.
      */
     @GuardedBy("this")
-    private CachedService asked(ServiceConfig service) {
-        CachedService known = known(service);
-        services.put(service.key(), known);
-        return known;
+    private CachedService entryForUpdate(ServiceConfig service) {
+        CachedService cached = entryFor(service);
+        services.put(service.key(), cached);
+        return cached;
     }
 
     /**
@@ -235,31 +235,31 @@ public final class DesiredState {
      * outdated configuration.
      */
     @GuardedBy("this")
-    private CachedService known(ServiceConfig service) {
-        CachedService known = services.get(service.key());
-        if (known != null && known.service == service) {
-            return known;
+    private CachedService entryFor(ServiceConfig service) {
+        CachedService cached = services.get(service.key());
+        if (cached != null && cached.service == service) {
+            return cached;
         }
-        String question = CatalogWatches.path(service);
+        String query = CatalogWatches.path(service);
         if (!service.meta().isEmpty()) {
-            question += " " + service.meta();
+            query += " " + service.meta();
         }
         if (service.port() != null) {
-            question += " port=" + service.port();
+            query += " port=" + service.port();
         }
         if (service.portFromMeta() != null) {
-            question += " port_from_meta=" + service.portFromMeta();
+            query += " port_from_meta=" + service.portFromMeta();
         }
         if (service.hostnames()) {
-            question += " hostnames";
+            query += " hostnames";
         }
         if (!service.split().isEmpty()) {
-            question += " split=" + service.split().stream().map(Subset::selectors).toList();
+            query += " split=" + service.split().stream().map(Subset::selectors).toList();
         }
-        if (known == null || !known.question.equals(question)) {
-            known = new CachedService(question, false);
+        if (cached == null || !cached.query.equals(query)) {
+            cached = new CachedService(query, false);
         }
-        known.service = service;
-        return known;
+        cached.service = service;
+        return cached;
     }
 }

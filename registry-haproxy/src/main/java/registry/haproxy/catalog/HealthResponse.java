@@ -32,12 +32,12 @@ import registry.haproxy.config.LogSanitizer;
  * @param skipped the instances with an invalid or duplicate registration
  */
 public record HealthResponse(
-        List<DesiredServer> members,
+        List<DesiredServer> instances,
         Set<Endpoint> failing,
         Set<Endpoint> critical,
-        Set<Endpoint> others,
+        Set<Endpoint> unselected,
         List<SkippedInstance> skipped) {
-    private static final int MAX_NAME = 255;
+    private static final int MAX_NAME_LENGTH = 255;
 
     /**
      * Returns the entries of a response.
@@ -73,8 +73,8 @@ public record HealthResponse(
      * @throws IllegalArgumentException with the reason, if the registration cannot be used
      */
     private static InstanceAddress validate(JsonNode entry, ServiceConfig service) {
-        refuseBadName(entry.path("Service").path("ID").asText());
-        refuseBadName(entry.path("Node").path("Node").asText());
+        validateName(entry.path("Service").path("ID").asText());
+        validateName(entry.path("Node").path("Node").asText());
         return InstanceAddress.of(entry, service);
     }
 
@@ -93,10 +93,10 @@ public record HealthResponse(
      */
     static HealthResponse of(
             List<JsonNode> entries, ServiceConfig service, Map<String, InetAddress> resolved) {
-        Map<Endpoint, DesiredServer> members = new HashMap<>();
+        Map<Endpoint, DesiredServer> instances = new HashMap<>();
         Set<Endpoint> failing = new HashSet<>();
         Set<Endpoint> critical = new HashSet<>();
-        Set<Endpoint> others = new HashSet<>();
+        Set<Endpoint> unselected = new HashSet<>();
         List<SkippedInstance> skipped = new ArrayList<>();
         for (JsonNode entry :
                 service.singleWriter() ? withoutStandbys(entries, service) : entries) {
@@ -105,14 +105,14 @@ public record HealthResponse(
             String name = LogSanitizer.of(node + "/" + id);
             try {
                 Endpoint endpoint = validate(entry, service).resolve(resolved);
-                Optional<DesiredServer> member = member(entry, endpoint, name, service);
-                if (member.isPresent()) {
-                    members.merge(
-                            member.get().endpoint(),
-                            member.get(),
-                            (first, second) -> oneOf(first, second, skipped));
+                Optional<DesiredServer> server = toDesiredServer(entry, endpoint, name, service);
+                if (server.isPresent()) {
+                    instances.merge(
+                            server.get().endpoint(),
+                            server.get(),
+                            (first, second) -> resolveDuplicate(first, second, skipped));
                 } else {
-                    (hasMeta(entry, service) ? failing : others).add(endpoint);
+                    (hasMeta(entry, service) ? failing : unselected).add(endpoint);
                     if (isCritical(entry)) {
                         critical.add(endpoint);
                     }
@@ -126,13 +126,13 @@ public record HealthResponse(
         }
         // The order of entries is unspecified. Sort them so that the same instances always produce
         // the same file.
-        List<DesiredServer> sorted = new ArrayList<>(members.values());
+        List<DesiredServer> sorted = new ArrayList<>(instances.values());
         sorted.sort(
                 Comparator.comparing(DesiredServer::name)
                         .thenComparing(m -> m.endpoint().toString()));
-        critical.removeAll(members.keySet());
+        critical.removeAll(instances.keySet());
         return new HealthResponse(
-                List.copyOf(sorted), failing, critical, others, List.copyOf(skipped));
+                List.copyOf(sorted), failing, critical, unselected, List.copyOf(skipped));
     }
 
     private static boolean isCritical(JsonNode entry) {
@@ -170,12 +170,12 @@ public record HealthResponse(
      * Chooses between two instances with the same address, and records the other as skipped. The
      * first wins unless only the second accepts requests.
      */
-    private static DesiredServer oneOf(
+    private static DesiredServer resolveDuplicate(
             DesiredServer first, DesiredServer second, List<SkippedInstance> skipped) {
         boolean isFirst = first.takesRequests() || !second.takesRequests();
         DesiredServer served = isFirst ? first : second;
-        String why = "same address and port as " + served.name();
-        skipped.add(new SkippedInstance((isFirst ? second : first).name(), why));
+        String reason = "same address and port as " + served.name();
+        skipped.add(new SkippedInstance((isFirst ? second : first).name(), reason));
         return served;
     }
 
@@ -183,20 +183,20 @@ public record HealthResponse(
      * Returns a copy in which every address in {@code all}, the response to a query without
      * selectors, is added to {@link #unselected}.
      */
-    HealthResponse among(HealthResponse all) {
-        Set<Endpoint> rest = new HashSet<>(others);
-        rest.addAll(all.others);
+    HealthResponse withUnselected(HealthResponse all) {
+        Set<Endpoint> rest = new HashSet<>(unselected);
+        rest.addAll(all.unselected);
         rest.addAll(all.failing);
-        all.members.forEach(member -> rest.add(member.endpoint()));
-        return new HealthResponse(members, failing, critical, rest, skipped);
+        all.instances.forEach(server -> rest.add(server.endpoint()));
+        return new HealthResponse(instances, failing, critical, rest, skipped);
     }
 
     /**
      * Rejects a name that is very long or contains control characters. Such a name is probably an
      * attack, and an operator could not type it to drain the instance.
      */
-    private static void refuseBadName(String name) {
-        if (name.length() > MAX_NAME) {
+    private static void validateName(String name) {
+        if (name.length() > MAX_NAME_LENGTH) {
             throw new IllegalArgumentException(
                     "node name or service ID is too long: " + name.length() + " characters");
         }
@@ -210,7 +210,7 @@ public record HealthResponse(
      * Converts a valid entry. Returns empty if the instance is unhealthy or does not match the
      * service's {@code meta} selector.
      */
-    private static Optional<DesiredServer> member(
+    private static Optional<DesiredServer> toDesiredServer(
             JsonNode entry, Endpoint endpoint, String name, ServiceConfig service) {
         if (!hasMeta(entry, service)) {
             return Optional.empty();
@@ -243,15 +243,15 @@ public record HealthResponse(
     /** Returns the position of the first matching subset, as in {@link DesiredServer#subset}. */
     private static int subset(JsonNode entry, List<Subset> split) {
         JsonNode instance = entry.path("Service");
-        for (int at = 0; at < split.size(); at++) {
-            Subset subset = split.get(at);
+        for (int i = 0; i < split.size(); i++) {
+            Subset subset = split.get(i);
             List<String> tags = instance.path("Tags").valueStream().map(JsonNode::asText).toList();
             // The registry's own tag filter ignores case, too.
             if (subset.tags().stream()
                             .allMatch(tag -> tags.stream().anyMatch(tag::equalsIgnoreCase))
                     && containsAll(instance.path("Meta"), subset.meta())
                     && containsAll(entry.path("Node").path("Meta"), subset.nodeMeta())) {
-                return at + 1;
+                return i + 1;
             }
         }
         return DesiredServer.NO_SUBSET;
@@ -261,8 +261,8 @@ public record HealthResponse(
         return containsAll(entry.path("Service").path("Meta"), service.meta());
     }
 
-    private static boolean containsAll(JsonNode meta, Map<String, String> wanted) {
-        return wanted.entrySet().stream()
+    private static boolean containsAll(JsonNode meta, Map<String, String> required) {
+        return required.entrySet().stream()
                 .allMatch(pair -> meta.path(pair.getKey()).asText("").equals(pair.getValue()));
     }
 

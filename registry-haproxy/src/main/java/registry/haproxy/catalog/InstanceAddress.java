@@ -24,8 +24,11 @@ record InstanceAddress(String host, int port) {
      */
     static InstanceAddress of(JsonNode entry, ServiceConfig service) {
         int port = port(entry.path("Service"), service);
-        String own = entry.path("Service").path("Address").asText();
-        String host = own.isEmpty() ? entry.path("Node").path("Address").asText() : own;
+        String serviceAddress = entry.path("Service").path("Address").asText();
+        String host =
+                serviceAddress.isEmpty()
+                        ? entry.path("Node").path("Address").asText()
+                        : serviceAddress;
         var address = new InstanceAddress(host, port);
         if (!address.isHostname()) {
             address.resolve(Map.of());

@@ -34,42 +34,45 @@ final class ServerWeights {
      * @param isUp whether HAProxy can currently send requests to an address
      */
     static List<DesiredServer> assign(
-            List<DesiredServer> members, List<Subset> split, Predicate<Endpoint> isUp) {
+            List<DesiredServer> instances, List<Subset> split, Predicate<Endpoint> isUp) {
         if (split.isEmpty()) {
-            return scale(members);
+            return scale(instances);
         }
         Predicate<DesiredServer> isAvailable =
-                member -> member.takesRequests() && isUp.test(member.endpoint());
+                instance -> instance.takesRequests() && isUp.test(instance.endpoint());
         return split(
-                members,
+                instances,
                 split,
-                members.stream().anyMatch(isAvailable)
+                instances.stream().anyMatch(isAvailable)
                         ? isAvailable
                         : DesiredServer::takesRequests);
     }
 
     /** Keeps the ratios of the registered weights. A positive weight never becomes 0. */
-    private static List<DesiredServer> scale(List<DesiredServer> members) {
-        int largest = members.stream().mapToInt(DesiredServer::weight).max().orElse(0);
+    private static List<DesiredServer> scale(List<DesiredServer> instances) {
+        int largest = instances.stream().mapToInt(DesiredServer::weight).max().orElse(0);
         if (largest <= MAX_WEIGHT) {
-            return List.copyOf(members);
+            return List.copyOf(instances);
         }
-        double[] weights = members.stream().mapToDouble(DesiredServer::weight).distinct().toArray();
+        double[] weights =
+                instances.stream().mapToDouble(DesiredServer::weight).distinct().toArray();
         double factor = bestFactor(largest, weights);
-        return members.stream()
-                .map(member -> member.withWeight(round(member.weight() * factor)))
+        return instances.stream()
+                .map(instance -> instance.withWeight(round(instance.weight() * factor)))
                 .toList();
     }
 
     private static List<DesiredServer> split(
-            List<DesiredServer> members, List<Subset> split, Predicate<DesiredServer> isAvailable) {
-        List<DesiredServer> available = members.stream().filter(isAvailable).toList();
+            List<DesiredServer> instances,
+            List<Subset> split,
+            Predicate<DesiredServer> isAvailable) {
+        List<DesiredServer> available = instances.stream().filter(isAvailable).toList();
         double[] registered = new double[split.size() + 1];
-        available.forEach(member -> registered[member.subset()] += member.weight());
+        available.forEach(instance -> registered[instance.subset()] += instance.weight());
         double[] shares = shares(split, registered);
         double largest =
                 available.stream()
-                        .mapToDouble(member -> share(member, shares, registered))
+                        .mapToDouble(instance -> share(instance, shares, registered))
                         .max()
                         .orElse(1);
         double factor = bestFactor(largest, shares);
@@ -77,18 +80,18 @@ final class ServerWeights {
         double[] exactTotal = new double[shares.length];
         int[] assignedTotal = new int[shares.length];
         List<DesiredServer> weighted = new ArrayList<>();
-        for (DesiredServer member : members) {
-            int subset = member.subset();
-            double exact = share(member, shares, registered) * factor;
+        for (DesiredServer instance : instances) {
+            int subset = instance.subset();
+            double exact = share(instance, shares, registered) * factor;
             // An unavailable instance keeps a weight, so that it serves as soon as it is up.
             int weight = round(exact);
-            if (isAvailable.test(member) && exact > 0) {
+            if (isAvailable.test(instance) && exact > 0) {
                 exactTotal[subset] += exact;
                 long total = Math.max(1, Math.round(exactTotal[subset]));
                 weight = Math.clamp(total - assignedTotal[subset], 0, MAX_WEIGHT);
                 assignedTotal[subset] += weight;
             }
-            weighted.add(member.withWeight(weight));
+            weighted.add(instance.withWeight(weight));
         }
         return List.copyOf(weighted);
     }
@@ -100,19 +103,20 @@ final class ServerWeights {
     private static double[] shares(List<Subset> split, double[] registered) {
         double[] shares = new double[registered.length];
         shares[DesiredServer.NO_SUBSET] = 100 - split.stream().mapToInt(Subset::percent).sum();
-        for (int at = 0; at < split.size(); at++) {
-            shares[at + 1] = split.get(at).percent();
+        for (int i = 0; i < split.size(); i++) {
+            shares[i + 1] = split.get(i).percent();
         }
-        if (IntStream.range(0, shares.length).noneMatch(at -> shares[at] * registered[at] > 0)) {
-            Arrays.setAll(shares, at -> registered[at] > 0 ? 1 : shares[at]);
+        if (IntStream.range(0, shares.length).noneMatch(i -> shares[i] * registered[i] > 0)) {
+            Arrays.setAll(shares, i -> registered[i] > 0 ? 1 : shares[i]);
         }
         return shares;
     }
 
     /** Returns the part of its subset's share that one instance receives. */
-    private static double share(DesiredServer member, double[] shares, double[] registered) {
-        double subsetWeight = Math.max(1, Math.max(registered[member.subset()], member.weight()));
-        return shares[member.subset()] * member.weight() / subsetWeight;
+    private static double share(DesiredServer instance, double[] shares, double[] registered) {
+        double subsetWeight =
+                Math.max(1, Math.max(registered[instance.subset()], instance.weight()));
+        return shares[instance.subset()] * instance.weight() / subsetWeight;
     }
 
     /**

@@ -31,23 +31,23 @@ import registry.haproxy.config.LogSanitizer;
  */
 final class ServiceWatch implements Runnable, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ServiceWatch.class);
-    private static final Duration FIRST_PAUSE = Duration.ofMillis(100);
-    private static final Duration LONGEST_PAUSE = Duration.ofMillis(700);
-    private static final Duration MARGIN = Duration.ofSeconds(1);
-    private static final Duration IMMEDIATE = Duration.ofSeconds(10);
-    private static final int MOST_TOLD = 20;
+    private static final Duration MIN_BACKOFF_DELAY = Duration.ofMillis(100);
+    private static final Duration MAX_BACKOFF_DELAY = Duration.ofMillis(700);
+    private static final Duration TIMEOUT_MARGIN = Duration.ofSeconds(1);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
+    private static final int MAX_LOGGED_SKIPS = 20;
 
     /** The maximum number of permissions that the registry accepts in one authorization request. */
-    private static final int MOST_RIGHTS = 64;
+    private static final int MAX_PERMISSION_CHECKS = 64;
 
-    private static final Pattern SELECTION =
+    private static final Pattern SELECTOR_PARAMETERS =
             Pattern.compile("(?<=[?&])(tag|node-meta|filter)=[^&]*&?");
 
     private final List<RegistryClient> agents;
     private final ServiceConfig service;
     private final Duration wait;
     private final DesiredState desired;
-    private final Consumer<String> changed;
+    private final Consumer<String> onChange;
 
     private final HostResolver resolver;
 
@@ -59,7 +59,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private record Parsed(long index, int bodyHash, HealthResponse health) {}
 
     private @Nullable Parsed lastParsed;
-    private int agent;
+    private int agentIndex;
     private long index;
     private int failures;
     private boolean empty;
@@ -85,12 +85,12 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             ServiceConfig service,
             Duration wait,
             DesiredState desired,
-            Consumer<String> changed) {
+            Consumer<String> onChange) {
         this.agents = agents;
         this.service = service;
         this.wait = wait;
         this.desired = desired;
-        this.changed = changed;
+        this.onChange = onChange;
         this.resolver = new HostResolver(service, desired.resolved(service.key()), this::republish);
     }
 
@@ -105,11 +105,11 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     public void run() {
         try {
             while (!Thread.currentThread().isInterrupted()) {
-                RegistryClient client = agents.get(agent);
+                RegistryClient client = agents.get(agentIndex);
                 try {
-                    advance(ask(client));
+                    updateIndex(query(client));
                 } catch (IOException | RuntimeException | Error e) {
-                    failed(client, e.getMessage() == null ? e.toString() : e.getMessage());
+                    handleFailure(client, e.getMessage() == null ? e.toString() : e.getMessage());
                 }
             }
         } catch (InterruptedException e) {
@@ -122,15 +122,15 @@ final class ServiceWatch implements Runnable, AutoCloseable {
      *
      * @throws IOException if all agents fail
      */
-    void once() throws IOException, InterruptedException {
+    void queryOnce() throws IOException, InterruptedException {
         IOException failure = new IOException("no agents are configured");
         for (RegistryClient client : agents) {
             try {
-                ask(client);
+                query(client);
                 return;
             } catch (IOException e) {
-                String where = "services." + service.key() + ": " + client.agent();
-                failure = new IOException(where + ": " + e.getMessage(), e);
+                String context = "services." + service.key() + ": " + client.agent();
+                failure = new IOException(context + ": " + e.getMessage(), e);
             }
         }
         throw failure;
@@ -142,48 +142,52 @@ final class ServiceWatch implements Runnable, AutoCloseable {
      * @return the index of the response, unsigned
      * @throws IOException if the request fails or the response is unusable
      */
-    private long ask(RegistryClient client) throws IOException, InterruptedException {
+    private long query(RegistryClient client) throws IOException, InterruptedException {
         String path = CatalogWatches.path(service);
-        String waited = (path.contains("?") ? "&" : "?") + "wait=" + GoDuration.format(wait);
-        String target = path + waited + "&index=" + Long.toUnsignedString(index);
-        Duration patience =
-                index == 0 ? IMMEDIATE : wait.multipliedBy(17).dividedBy(16).plus(MARGIN);
-        RegistryClient.Answer answer;
+        String waitParameter = (path.contains("?") ? "&" : "?") + "wait=" + GoDuration.format(wait);
+        String target = path + waitParameter + "&index=" + Long.toUnsignedString(index);
+        Duration timeout =
+                index == 0
+                        ? REQUEST_TIMEOUT
+                        : wait.multipliedBy(17).dividedBy(16).plus(TIMEOUT_MARGIN);
+        RegistryClient.Answer response;
         try {
-            answer = client.get(target, patience);
+            response = client.get(target, timeout);
         } catch (SocketTimeoutException e) {
-            throw new IOException("request timed out after " + GoDuration.format(patience), e);
+            throw new IOException("request timed out after " + GoDuration.format(timeout), e);
         }
-        if (!answer.isOk()) {
-            throw new IOException("status " + answer.status() + ": " + answer.text().strip());
+        if (!response.isOk()) {
+            throw new IOException("status " + response.status() + ": " + response.text().strip());
         }
         // Without an index, the next query would not block and this would become a busy loop.
-        long reported =
-                answer.index()
+        long responseIndex =
+                response.index()
                         .orElseThrow(
                                 () -> new IOException("response has no X-Consul-Index header"));
-        int bodyHash = Arrays.hashCode(answer.body());
+        int bodyHash = Arrays.hashCode(response.body());
         Parsed last = lastParsed;
         if (failures == 0
                 && last != null
-                && last.index() == reported
+                && last.index() == responseIndex
                 && last.bodyHash() == bodyHash) {
-            publish(last.health(), reported);
-            return reported;
+            publish(last.health(), responseIndex);
+            return responseIndex;
         }
         lastParsed = null;
-        List<JsonNode> entries = HealthResponse.entries(answer.body());
+        List<JsonNode> entries = HealthResponse.entries(response.body());
         HealthResponse health = HealthResponse.of(entries, service, resolver.addresses());
         List<JsonNode> unfiltered = List.of();
-        String all = SELECTION.matcher(path).replaceAll("");
-        if (health.members().isEmpty() && health.failing().isEmpty() && !all.equals(path)) {
+        String unfilteredPath = SELECTOR_PARAMETERS.matcher(path).replaceAll("");
+        if (health.instances().isEmpty()
+                && health.failing().isEmpty()
+                && !unfilteredPath.equals(path)) {
             // The unfiltered query distinguishes deregistered instances from those that no longer
             // match the selectors.
-            unfiltered = HealthResponse.entries(client.get(all, IMMEDIATE).body());
+            unfiltered = HealthResponse.entries(client.get(unfilteredPath, REQUEST_TIMEOUT).body());
         }
-        if (health.members().isEmpty()
-                && (answer.header("X-Consul-Results-Filtered-By-ACLs").isPresent()
-                        || !mayReadKnown(client))) {
+        if (health.instances().isEmpty()
+                && (response.header("X-Consul-Results-Filtered-By-ACLs").isPresent()
+                        || !canReadKnownInstances(client))) {
             throw new IOException(
                     "the ACL token lacks read permission for the service or its nodes");
         }
@@ -192,38 +196,45 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             failures = 0;
         }
         if (service.hostnames()) {
-            resolveAndPublish(new Response(entries, unfiltered, reported));
+            resolveAndPublish(new Response(entries, unfiltered, responseIndex));
         } else {
-            publish(health.among(HealthResponse.of(unfiltered, service, Map.of())), reported);
-            lastParsed = health.members().isEmpty() ? null : new Parsed(reported, bodyHash, health);
+            publish(
+                    health.withUnselected(HealthResponse.of(unfiltered, service, Map.of())),
+                    responseIndex);
+            lastParsed =
+                    health.instances().isEmpty()
+                            ? null
+                            : new Parsed(responseIndex, bodyHash, health);
         }
-        return reported;
+        return responseIndex;
     }
 
     /**
      * Returns whether the ACL token can read the service and the nodes of its last known instances.
      * If it cannot, an empty response does not mean that the instances are gone.
      */
-    private boolean mayReadKnown(RegistryClient client) throws IOException, InterruptedException {
-        List<Map<String, String>> rights = new ArrayList<>();
+    private boolean canReadKnownInstances(RegistryClient client)
+            throws IOException, InterruptedException {
+        List<Map<String, String>> permissions = new ArrayList<>();
         for (DesiredServer known : desired.lastKnownInstances(service.key())) {
             String node = known.name().replaceFirst("/.*", "");
-            rights.add(Map.of("Resource", "node", "Access", "read", "Segment", node));
+            permissions.add(Map.of("Resource", "node", "Access", "read", "Segment", node));
         }
-        if (rights.isEmpty()) {
+        if (permissions.isEmpty()) {
             return true;
         }
-        rights.addFirst(
+        permissions.addFirst(
                 Map.of("Resource", "service", "Access", "read", "Segment", service.service()));
-        byte[] question = Json.write(rights.stream().distinct().limit(MOST_RIGHTS).toList());
-        RegistryClient.Answer answer =
-                client.send("POST", "/v1/internal/acl/authorize", question, IMMEDIATE);
+        byte[] body =
+                Json.write(permissions.stream().distinct().limit(MAX_PERMISSION_CHECKS).toList());
+        RegistryClient.Answer response =
+                client.send("POST", "/v1/internal/acl/authorize", body, REQUEST_TIMEOUT);
         // The agent responds with 401 if ACLs are disabled.
-        return answer.status() == 401
-                || answer.isOk()
-                        && Json.tree(answer.body())
+        return response.status() == 401
+                || response.isOk()
+                        && Json.tree(response.body())
                                 .valueStream()
-                                .allMatch(right -> right.path("Allow").asBoolean());
+                                .allMatch(permission -> permission.path("Allow").asBoolean());
     }
 
     private void resolveAndPublish(Response response) throws InterruptedException {
@@ -245,72 +256,72 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             HealthResponse health = HealthResponse.of(lastResponse.entries(), service, resolved);
             HealthResponse all = HealthResponse.of(lastResponse.unfiltered(), service, resolved);
             desired.setResolved(service, resolved);
-            publish(health.among(all), lastResponse.index());
+            publish(health.withUnselected(all), lastResponse.index());
         }
     }
 
-    private void publish(HealthResponse health, long reported) {
-        if (health.members().isEmpty() && !empty) {
+    private void publish(HealthResponse health, long responseIndex) {
+        if (health.instances().isEmpty() && !empty) {
             String path = CatalogWatches.path(service);
             LOG.warn("no healthy instances: service={} query={}", service.key(), path);
         }
-        empty = health.members().isEmpty();
-        tellNew(health.skipped());
+        empty = health.instances().isEmpty();
+        logNewlySkipped(health.skipped());
         skipped = health.skipped();
-        desired.answered(service, health, reported).forEach(changed);
+        desired.applyResponse(service, health, responseIndex).forEach(onChange);
     }
 
     /** Logs the instances that were not skipped in the previous response, up to a limit. */
-    private void tellNew(List<SkippedInstance> now) {
-        Set<SkippedInstance> news = new LinkedHashSet<>(now);
-        skipped.forEach(news::remove);
-        for (SkippedInstance one : news.stream().limit(MOST_TOLD).toList()) {
+    private void logNewlySkipped(List<SkippedInstance> current) {
+        Set<SkippedInstance> added = new LinkedHashSet<>(current);
+        skipped.forEach(added::remove);
+        for (SkippedInstance instance : added.stream().limit(MAX_LOGGED_SKIPS).toList()) {
             LOG.warn(
                     "skipped instance: service={} instance={} reason=\"{}\"",
                     service.key(),
-                    one.name(),
-                    one.why());
+                    instance.name(),
+                    instance.reason());
         }
-        if (news.size() > MOST_TOLD) {
-            int more = news.size() - MOST_TOLD;
+        if (added.size() > MAX_LOGGED_SKIPS) {
+            int omitted = added.size() - MAX_LOGGED_SKIPS;
             LOG.warn(
                     "skipped more instances, run \"registry-haproxy status\" to list them: "
                             + "service={} count={}",
                     service.key(),
-                    more);
+                    omitted);
         }
     }
 
-    private void advance(long reported) throws InterruptedException {
-        if (Long.compareUnsigned(reported, index) < 0) {
+    private void updateIndex(long responseIndex) throws InterruptedException {
+        if (Long.compareUnsigned(responseIndex, index) < 0) {
             // The index went backward because the cluster was restored or replaced. Reset it to
             // get a full response, and sleep in case this keeps happening.
             index = 0;
-            pause(FIRST_PAUSE);
+            sleepWithJitter(MIN_BACKOFF_DELAY);
         } else {
-            index = reported == 0 ? 1 : reported;
+            index = responseIndex == 0 ? 1 : responseIndex;
         }
     }
 
-    private void failed(RegistryClient client, String why) throws InterruptedException {
+    private void handleFailure(RegistryClient client, String reason) throws InterruptedException {
         if (failures == 0) {
             LOG.warn(
                     "service query failed, keeping last known instances: service={} "
                             + "agent={} error=\"{}\"",
                     service.key(),
                     client.agent(),
-                    LogSanitizer.of(why));
+                    LogSanitizer.of(reason));
         }
-        desired.failed(service, client.agent(), LogSanitizer.of(why));
+        desired.recordFailure(service, client.agent(), LogSanitizer.of(reason));
         // Reset the index. If the cluster was replaced during the outage, the old index may be too
         // high, and the next query would block for the whole wait time.
         index = 0;
         failures++;
-        agent = (agent + 1) % agents.size();
+        agentIndex = (agentIndex + 1) % agents.size();
         if (failures % agents.size() == 0) {
             int round = Math.min(failures / agents.size(), 4);
-            Duration pause = FIRST_PAUSE.multipliedBy(1L << (round - 1));
-            pause(pause.compareTo(LONGEST_PAUSE) > 0 ? LONGEST_PAUSE : pause);
+            Duration delay = MIN_BACKOFF_DELAY.multipliedBy(1L << (round - 1));
+            sleepWithJitter(delay.compareTo(MAX_BACKOFF_DELAY) > 0 ? MAX_BACKOFF_DELAY : delay);
         }
     }
 
@@ -318,8 +329,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
      * Sleeps for a random time between half of {@code maxDelay} and all of it, so that controllers
      * that share an agent do not retry simultaneously.
      */
-    private static void pause(Duration longest) throws InterruptedException {
-        long millis = longest.toMillis();
+    private static void sleepWithJitter(Duration maxDelay) throws InterruptedException {
+        long millis = maxDelay.toMillis();
         Thread.sleep(ThreadLocalRandom.current().nextLong(millis / 2, millis + 1));
     }
 }

@@ -5,4 +5,4 @@ package registry.haproxy.catalog;
  *
  * @param name the instance's name, as in {@link DesiredServer#name}
  */
-public record SkippedInstance(String name, String why) {}
+public record SkippedInstance(String name, String reason) {}

@@ -17,21 +17,21 @@ import registry.common.os.DurableFiles;
  * readable only by its owner and group.
  */
 public final class AtomicFile {
-    private static final FileAttribute<?> RIGHTS =
+    private static final FileAttribute<?> DEFAULT_PERMISSIONS =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-r-----"));
 
     private AtomicFile() {}
 
     /** Replaces the file atomically and fsyncs it. Does nothing if the content is unchanged. */
     public static void write(Path target, byte[] content) throws IOException {
-        write(target, content, RIGHTS);
+        write(target, content, DEFAULT_PERMISSIONS);
     }
 
-    private static void write(Path target, byte[] content, FileAttribute<?> rights)
+    private static void write(Path target, byte[] content, FileAttribute<?> permissions)
             throws IOException {
         try {
             if (!Files.exists(target) || !Arrays.equals(Files.readAllBytes(target), content)) {
-                DurableFiles.replace(target, content, rights);
+                DurableFiles.replace(target, content, permissions);
             }
         } catch (IOException e) {
             throw new IOException(
@@ -46,30 +46,30 @@ public final class AtomicFile {
      * @param reference if this file exists, the target gets its permissions and, where this process
      *     is allowed to set them, its owner and group
      */
-    public static void write(Path target, byte[] content, Path like) throws IOException {
-        if (!Files.exists(like)) {
+    public static void write(Path target, byte[] content, Path reference) throws IOException {
+        if (!Files.exists(reference)) {
             write(target, content);
             return;
         }
-        PosixFileAttributes model = Files.readAttributes(like, PosixFileAttributes.class);
-        write(target, content, PosixFilePermissions.asFileAttribute(model.permissions()));
+        PosixFileAttributes expected = Files.readAttributes(reference, PosixFileAttributes.class);
+        write(target, content, PosixFilePermissions.asFileAttribute(expected.permissions()));
         var view = Files.getFileAttributeView(target, PosixFileAttributeView.class);
-        PosixFileAttributes present = view.readAttributes();
-        if (present.permissions().equals(model.permissions())
-                && present.group().equals(model.group())
-                && present.owner().equals(model.owner())) {
+        PosixFileAttributes actual = view.readAttributes();
+        if (actual.permissions().equals(expected.permissions())
+                && actual.group().equals(expected.group())
+                && actual.owner().equals(expected.owner())) {
             return;
         }
-        view.setPermissions(model.permissions());
+        view.setPermissions(expected.permissions());
         try {
-            view.setGroup(model.group());
-            view.setOwner(model.owner());
+            view.setGroup(expected.group());
+            view.setOwner(expected.owner());
         } catch (FileSystemException e) {
             // Only root can change the owner of a file, so this is best effort.
         }
     }
 
-    public static void write(Path target, String text, Path like) throws IOException {
-        write(target, text.getBytes(StandardCharsets.UTF_8), like);
+    public static void write(Path target, String text, Path reference) throws IOException {
+        write(target, text.getBytes(StandardCharsets.UTF_8), reference);
     }
 }

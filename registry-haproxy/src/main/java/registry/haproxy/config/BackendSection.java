@@ -13,7 +13,7 @@ import java.util.stream.Stream;
  * @param inherited the lines of its {@code defaults} section
  * @param declared the lines of the section itself
  */
-public record BackendSection(List<String> inherited, List<String> own) {
+public record BackendSection(List<String> inherited, List<String> declared) {
     public static final BackendSection EMPTY = new BackendSection(List.of(), List.of());
 
     private static final Pattern COMMENT = Pattern.compile("(^|\\s)#.*");
@@ -44,7 +44,7 @@ public record BackendSection(List<String> inherited, List<String> own) {
 
     /** Returns the lines that start with the given words, inherited lines first. */
     public Stream<String> lines(String words) {
-        return Stream.concat(inherited.stream(), own.stream())
+        return Stream.concat(inherited.stream(), declared.stream())
                 .filter(line -> startsWith(line, words));
     }
 
@@ -70,12 +70,12 @@ public record BackendSection(List<String> inherited, List<String> own) {
 
     /** Returns whether the section itself configures a check that does more than connect. */
     public boolean definesCheck() {
-        return own.stream().anyMatch(CHECK.asMatchPredicate());
+        return declared.stream().anyMatch(CHECK.asMatchPredicate());
     }
 
     /** Returns the lines of the effective check; empty if the check only connects. */
     public List<String> checkLines() {
-        return (definesCheck() ? own : inherited)
+        return (definesCheck() ? declared : inherited)
                 .stream().filter(CHECK.asMatchPredicate()).toList();
     }
 }

@@ -25,7 +25,7 @@ final class ConfigDocument {
     private final Path file;
     private final String text;
     private final JsonFactory factory;
-    private final List<String> problems = new ArrayList<>();
+    private final List<String> errors = new ArrayList<>();
 
     ConfigDocument(Path file, String text) {
         this.file = file;
@@ -38,10 +38,10 @@ final class ConfigDocument {
         try (JsonParser in = factory.createParser(text)) {
             while (in.nextToken() != null) {
                 if (in instanceof YAMLParser yaml && yaml.isCurrentAlias()) {
-                    problem(path(in.getParsingContext()), "YAML aliases are not supported");
+                    addError(path(in.getParsingContext()), "YAML aliases are not supported");
                 }
             }
-            refuseProblems();
+            throwIfInvalid();
             return new ObjectMapper(factory)
                     .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                     .readTree(text);
@@ -63,16 +63,22 @@ final class ConfigDocument {
      *
      * @param path the location of the invalid value, such as {@code services.web.bind[0]}
      */
-    void problem(String path, String what) {
-        problems.add(file + ":" + line(path) + ": " + (path.isEmpty() ? "" : path + ": ") + what);
+    void addError(String path, String message) {
+        errors.add(
+                file
+                        + ":"
+                        + lineNumber(path)
+                        + ": "
+                        + (path.isEmpty() ? "" : path + ": ")
+                        + message);
     }
 
     /**
      * Throws an {@link InvalidConfigException} that lists the recorded errors, if there are any.
      */
-    void refuseProblems() {
-        if (!problems.isEmpty()) {
-            throw new InvalidConfigException(problems);
+    void throwIfInvalid() {
+        if (!errors.isEmpty()) {
+            throw new InvalidConfigException(errors);
         }
     }
 
@@ -80,16 +86,18 @@ final class ConfigDocument {
      * Returns the line number of the value at {@code path} or, if the value is missing, of its
      * innermost enclosing section.
      */
-    private int line(String path) {
+    private int lineNumber(String path) {
         int line = 1;
         String innermost = "";
         try (JsonParser in = factory.createParser(text)) {
             while (in.nextToken() != null) {
-                String at = path(in.getParsingContext());
-                boolean leads =
-                        path.equals(at) || path.startsWith(at + ".") || path.startsWith(at + "[");
-                if (leads && at.length() > innermost.length()) {
-                    innermost = at;
+                String current = path(in.getParsingContext());
+                boolean isPrefix =
+                        path.equals(current)
+                                || path.startsWith(current + ".")
+                                || path.startsWith(current + "[");
+                if (isPrefix && current.length() > innermost.length()) {
+                    innermost = current;
                     line = in.currentTokenLocation().getLineNr();
                 }
             }
@@ -99,15 +107,15 @@ final class ConfigDocument {
         return line;
     }
 
-    private static String path(@Nullable JsonStreamContext at) {
-        if (at == null || at.inRoot()) {
+    private static String path(@Nullable JsonStreamContext context) {
+        if (context == null || context.inRoot()) {
             return "";
         }
-        String parent = path(at.getParent());
-        if (at.inArray()) {
-            return parent + "[" + at.getCurrentIndex() + "]";
+        String parent = path(context.getParent());
+        if (context.inArray()) {
+            return parent + "[" + context.getCurrentIndex() + "]";
         }
-        return at.getCurrentName() == null ? parent : join(parent, at.getCurrentName());
+        return context.getCurrentName() == null ? parent : join(parent, context.getCurrentName());
     }
 
     static String join(String path, String key) {

@@ -51,10 +51,10 @@ public final class ConfigReader {
      */
     private static final Map<String, String> ON_EMPTY = Map.of("keep", "876000h", "drop", "0s");
 
-    private final ConfigDocument input;
+    private final ConfigDocument document;
 
-    private ConfigReader(ConfigDocument input) {
-        this.input = input;
+    private ConfigReader(ConfigDocument document) {
+        this.document = document;
     }
 
     public static ControllerConfig read(Path file) {
@@ -69,9 +69,9 @@ public final class ConfigReader {
      * @throws InvalidConfigException if the file is unreadable or invalid; the message has one line
      *     for each error
      */
-    public static ControllerConfig read(Path file, Path place) {
+    public static ControllerConfig read(Path file, Path location) {
         try {
-            return parse(place, Files.readString(file, StandardCharsets.UTF_8));
+            return parse(location, Files.readString(file, StandardCharsets.UTF_8));
         } catch (NoSuchFileException e) {
             throw new InvalidConfigException(file + ": file not found");
         } catch (IOException e) {
@@ -80,21 +80,22 @@ public final class ConfigReader {
     }
 
     public static ControllerConfig parse(Path file, String text) {
-        var input = new ConfigDocument(file, text);
-        Path folder = Objects.requireNonNullElse(file.toAbsolutePath().getParent(), Path.of("/"));
-        JsonNode given = input.read();
-        JsonNode document = new ConfigSchema(input, folder).complete(given.deepCopy());
-        input.refuseProblems();
-        var root = (ObjectNode) document;
-        var reader = new ConfigReader(input);
+        var document = new ConfigDocument(file, text);
+        Path directory =
+                Objects.requireNonNullElse(file.toAbsolutePath().getParent(), Path.of("/"));
+        JsonNode original = document.read();
+        JsonNode completed = new ConfigSchema(document, directory).complete(original.deepCopy());
+        document.throwIfInvalid();
+        var root = (ObjectNode) completed;
+        var reader = new ConfigReader(document);
         reader.deriveDefaults(root);
-        input.refuseProblems();
+        document.throwIfInvalid();
         root.put("file", file.getFileName().toString());
         try {
             ControllerConfig config = MAPPER.treeToValue(root, ControllerConfig.class);
-            reader.refuseConflicts(config);
-            new IneffectiveSettings(input, given, config).report();
-            input.refuseProblems();
+            reader.checkConflicts(config);
+            new IneffectiveSettings(document, original, config).report();
+            document.throwIfInvalid();
             return config;
         } catch (JsonProcessingException e) {
             throw new InvalidConfigException(file + ": " + e.getOriginalMessage());
@@ -112,14 +113,14 @@ public final class ConfigReader {
             haproxy.putIfAbsent("max_connections", IntNode.valueOf(4096));
         }
         haproxy.putIfAbsent("files", haproxy.get("config"));
-        root.set("frontends", listed(root.get("frontends")));
-        root.set("services", listed(root.get("services")));
+        root.set("frontends", toList(root.get("frontends")));
+        root.set("services", toList(root.get("services")));
         if (root.get("services").isEmpty() && root.get("publish").isEmpty()) {
-            input.problem("services", "expected at least one service, or publish");
+            document.addError("services", "expected at least one service, or publish");
         }
         ArrayNode all = MAPPER.createArrayNode().addAll((ArrayNode) root.get("services"));
-        for (JsonNode member : all.addAll((ArrayNode) root.get("publish"))) {
-            var service = (ObjectNode) member;
+        for (JsonNode entry : all.addAll((ArrayNode) root.get("publish"))) {
+            var service = (ObjectNode) entry;
             service.putIfAbsent("service", service.get("key"));
             var check = (ObjectNode) service.get("check");
             boolean isHttp = Stream.of("path", "method", "host", "expect").anyMatch(check::has);
@@ -154,17 +155,17 @@ public final class ConfigReader {
      *     datacenter
      */
     private static ArrayNode withStandby(ObjectNode service, Set<String> keys) {
-        ArrayNode both = MAPPER.createArrayNode().add(service);
+        ArrayNode expanded = MAPPER.createArrayNode().add(service);
         String backup = service.path("backup").textValue();
         String key = service.get("key").textValue();
         String standby = key + (key.contains(":") ? ":" : "-") + backup;
         if (backup != null && !keys.contains(backup)) {
-            both.add(service.deepCopy().put("key", standby).put("datacenter", backup));
-            ((ObjectNode) both.get(1))
+            expanded.add(service.deepCopy().put("key", standby).put("datacenter", backup));
+            ((ObjectNode) expanded.get(1))
                     .remove(List.of("backup", "bind", "tls", "route", "frontend"));
         }
-        service.put("standby", both.size() == 1 ? backup : standby);
-        return both;
+        service.put("standby", expanded.size() == 1 ? backup : standby);
+        return expanded;
     }
 
     /**
@@ -187,7 +188,8 @@ public final class ConfigReader {
             ConfigTemplate template = ConfigTemplate.of(file, text.replace("\r\n", "\n"));
             haproxy.putObject("template").put("text", template.text());
         } catch (IOException e) {
-            input.problem("haproxy.template", "failed to read template: " + DurableFiles.reason(e));
+            document.addError(
+                    "haproxy.template", "failed to read template: " + DurableFiles.reason(e));
         }
     }
 
@@ -195,11 +197,11 @@ public final class ConfigReader {
      * Converts a mapping of sections to a list, and stores each section's name in its {@code key}
      * field.
      */
-    private static ArrayNode listed(JsonNode sections) {
+    private static ArrayNode toList(JsonNode sections) {
         ArrayNode list = MAPPER.createArrayNode();
         sections.properties()
-                .forEach(member ->
-                        list.add(((ObjectNode) member.getValue()).put("key", member.getKey())));
+                .forEach(entry ->
+                        list.add(((ObjectNode) entry.getValue()).put("key", entry.getKey())));
         return list;
     }
 
@@ -207,18 +209,18 @@ public final class ConfigReader {
      * Reports settings that conflict with each other or refer to something undefined, including
      * those that HAProxy would accept but never use.
      */
-    private void refuseConflicts(ControllerConfig config) {
+    private void checkConflicts(ControllerConfig config) {
         AgentsTls tls = config.agentsTls();
         if (tls != null && tls.key() != null && tls.certificate() == null) {
-            input.problem("agents_tls.key", "requires agents_tls.certificate");
+            document.addError("agents_tls.key", "requires agents_tls.certificate");
         }
         Map<String, String> owners = new HashMap<>();
-        Set<String> entrances = new HashSet<>();
+        Set<String> frontendKeys = new HashSet<>();
         for (FrontendConfig frontend : config.frontends()) {
-            entrances.add(frontend.key());
-            own(owners, "frontends." + frontend.key(), "bind", frontend.bind());
+            frontendKeys.add(frontend.key());
+            checkUnique(owners, "frontends." + frontend.key(), "bind", frontend.bind());
             if (frontend.bind().isEmpty() && config.haproxy().template() == null) {
-                input.problem(
+                document.addError(
                         "frontends." + frontend.key() + ".bind",
                         "missing: set the address that HAProxy listens on");
             }
@@ -228,7 +230,7 @@ public final class ConfigReader {
         for (ServiceConfig service : config.services()) {
             standbys.add(service.standby());
             if (services.put(service.key(), service) != null) {
-                input.problem(
+                document.addError(
                         "services." + service.key(),
                         "this name is already used by the backend for a backup datacenter; "
                                 + "rename the service");
@@ -236,29 +238,29 @@ public final class ConfigReader {
         }
         for (ServiceConfig service : config.services()) {
             String path = "services." + service.key();
-            ServiceConfig behind = service;
-            for (int steps = 0; behind != null && steps < services.size(); steps++) {
-                behind = services.get(behind.standby());
+            ServiceConfig backup = service;
+            for (int steps = 0; backup != null && steps < services.size(); steps++) {
+                backup = services.get(backup.standby());
             }
-            if (behind != null) {
-                input.problem(
+            if (backup != null) {
+                document.addError(
                         path + ".backup",
-                        "backup services form a cycle that includes " + behind.key());
+                        "backup services form a cycle that includes " + backup.key());
             }
-            if (!service.bind().isEmpty() && entrances.contains(service.key())) {
-                input.problem(
+            if (!service.bind().isEmpty() && frontendKeys.contains(service.key())) {
+                document.addError(
                         path,
                         "a service with bind cannot have the same name as a frontend; rename one of them");
             }
-            own(owners, path, "bind", service.bind());
+            checkUnique(owners, path, "bind", service.bind());
             validateSplit(path, service.split());
             service.routes()
-                    .forEach(route -> refuseLostRoute(path, service, route, entrances, owners));
+                    .forEach(route -> checkRoute(path, service, route, frontendKeys, owners));
             if (service.routes().isEmpty()
                     && service.bind().isEmpty()
                     && !standbys.contains(service.key())
                     && config.haproxy().template() == null) {
-                input.problem(
+                document.addError(
                         path + ".bind",
                         "missing: set the address that HAProxy listens on for this service, "
                                 + "such as \"127.0.0.1:9000\", or add a route");
@@ -268,17 +270,17 @@ public final class ConfigReader {
             String key = frontend.defaultService();
             ServiceConfig service = services.get(key);
             if (key != null && (service == null || service.mode() != Mode.HTTP)) {
-                input.problem(
+                document.addError(
                         "frontends." + frontend.key() + ".default",
                         "\"" + key + "\" is not a service with mode http");
             }
         }
-        for (int at = 0; at < config.publish().size(); at++) {
-            ObjectNode rule = config.publish().get(at);
-            String path = "publish[" + at + "]";
+        for (int i = 0; i < config.publish().size(); i++) {
+            ObjectNode rule = config.publish().get(i);
+            String path = "publish[" + i + "]";
             String frontend = rule.get("frontend").textValue();
-            if (!entrances.contains(frontend)) {
-                input.problem(
+            if (!frontendKeys.contains(frontend)) {
+                document.addError(
                         path + ".frontend", "\"" + frontend + "\" is not defined under frontends");
             }
             validateSplit(
@@ -286,17 +288,17 @@ public final class ConfigReader {
                     List.of(
                             MAPPER.convertValue(
                                     rule.deepCopy().withArray("split"), Subset[].class)));
-            own(
+            checkUnique(
                     owners,
                     path,
                     "in frontend " + frontend + ", tag",
                     List.of(rule.get("tag").textValue()));
         }
         if (config.haproxy().template() != null) {
-            Set<String> lost = config.haproxy().template().places().keySet();
-            lost.removeAll(services.keySet());
-            lost.forEach(key ->
-                    input.problem(
+            Set<String> undefined = config.haproxy().template().serviceDirectives().keySet();
+            undefined.removeAll(services.keySet());
+            undefined.forEach(key ->
+                    document.addError(
                             "services." + LogSanitizer.of(key),
                             "the template refers to this service, but it is not defined"));
         }
@@ -305,50 +307,50 @@ public final class ConfigReader {
     private void validateSplit(String path, List<Subset> split) {
         int total = split.stream().mapToInt(Subset::percent).sum();
         if (total > 100) {
-            input.problem(
+            document.addError(
                     path + ".split",
                     "the percentages add up to " + total + ", expected at most 100");
         }
-        for (int at = 0; at < split.size(); at++) {
-            Subset subset = split.get(at);
-            String subsetPath = path + ".split[" + at + "]";
+        for (int i = 0; i < split.size(); i++) {
+            Subset subset = split.get(i);
+            String subsetPath = path + ".split[" + i + "]";
             if (!subset.hasSelector()) {
-                input.problem(
+                document.addError(
                         subsetPath,
                         "expected tags, meta or node_meta; instances in no subset get the remaining percentage");
-            } else if (split.subList(0, at).stream()
-                    .anyMatch(earlier -> earlier.includes(subset))) {
-                input.problem(
+            } else if (split.subList(0, i).stream().anyMatch(earlier -> earlier.includes(subset))) {
+                document.addError(
                         subsetPath,
                         "has no effect, because an earlier subset matches all of its instances");
             }
         }
     }
 
-    private void own(Map<String, String> owners, String path, String what, List<String> things) {
-        for (String thing : things) {
-            String owner = owners.putIfAbsent(what + thing, path);
+    private void checkUnique(
+            Map<String, String> owners, String path, String kind, List<String> values) {
+        for (String value : values) {
+            String owner = owners.putIfAbsent(kind + value, path);
             if (owner != null && !owner.equals(path)) {
-                input.problem(
-                        path, "%s \"%s\" is already used by %s".formatted(what, thing, owner));
+                document.addError(
+                        path, "%s \"%s\" is already used by %s".formatted(kind, value, owner));
             }
         }
     }
 
-    private void refuseLostRoute(
+    private void checkRoute(
             String path,
             ServiceConfig service,
             Route route,
-            Set<String> entrances,
+            Set<String> frontendKeys,
             Map<String, String> owners) {
         if (service.mode() != Mode.HTTP) {
-            input.problem(path + ".route", "routes require \"mode: http\"");
+            document.addError(path + ".route", "routes require \"mode: http\"");
         }
-        if (!entrances.contains(route.frontend())) {
-            input.problem(
+        if (!frontendKeys.contains(route.frontend())) {
+            document.addError(
                     path + ".route.frontend",
                     "\"" + route.frontend() + "\" is not defined under frontends");
         }
-        own(owners, path, "in frontend " + route.frontend() + ", route", route.keys());
+        checkUnique(owners, path, "in frontend " + route.frontend() + ", route", route.keys());
     }
 }

@@ -27,20 +27,20 @@ import registry.api.json.Json;
  */
 public final class ConfigSchema {
     // HAProxy stores timeouts as 31-bit millisecond values, which hold a little over 24 days.
-    private static final Duration LONGEST = Duration.ofHours(576);
+    private static final Duration MAX_DURATION = Duration.ofHours(576);
     private static final JsonNode ROOT = Json.tree(text().getBytes(StandardCharsets.UTF_8));
 
-    private final ConfigDocument input;
-    private final Path folder;
+    private final ConfigDocument source;
+    private final Path directory;
 
     /**
      * Creates a validator that reports errors to {@code source}.
      *
      * @param directory the directory against which relative paths are resolved
      */
-    ConfigSchema(ConfigDocument input, Path folder) {
-        this.input = input;
-        this.folder = folder;
+    ConfigSchema(ConfigDocument source, Path directory) {
+        this.source = source;
+        this.directory = directory;
     }
 
     public static String text() {
@@ -61,52 +61,56 @@ public final class ConfigSchema {
     }
 
     private JsonNode complete(String path, JsonNode value, JsonNode schema) {
-        JsonNode rules = rules(schema, value);
-        if (!fits(value, rules)) {
-            input.problem(path, "expected " + expected(rules) + ", found " + found(value));
+        JsonNode rules = resolve(schema, value);
+        if (!matches(value, rules)) {
+            source.addError(
+                    path,
+                    "expected " + describeExpected(rules) + ", found " + describeValue(value));
         } else if (value instanceof ObjectNode section) {
-            refuseUnknownKeys(path, section, rules);
-            fill(path, section, rules);
+            validateKeys(path, section, rules);
+            applyDefaults(path, section, rules);
         } else if (value instanceof ArrayNode list) {
-            for (int at = 0; at < list.size(); at++) {
-                list.set(at, complete(path + "[" + at + "]", list.get(at), rules.get("items")));
+            for (int i = 0; i < list.size(); i++) {
+                list.set(i, complete(path + "[" + i + "]", list.get(i), rules.get("items")));
             }
         } else if (rules.path("format").asText().equals("path")) {
-            return TextNode.valueOf(folder.resolve(value.textValue()).normalize().toString());
+            return TextNode.valueOf(directory.resolve(value.textValue()).normalize().toString());
         }
         return value;
     }
 
-    private void refuseUnknownKeys(String path, ObjectNode section, JsonNode rules) {
+    private void validateKeys(String path, ObjectNode section, JsonNode rules) {
         JsonNode known = rules.path("properties");
-        for (Map.Entry<String, JsonNode> member : section.properties()) {
-            String key = member.getKey();
-            String at = ConfigDocument.join(path, key);
+        for (Map.Entry<String, JsonNode> field : section.properties()) {
+            String key = field.getKey();
+            String keyPath = ConfigDocument.join(path, key);
             if (rules.has("propertyNames")) {
-                complete(at, TextNode.valueOf(key), rules.get("propertyNames"));
-                member.setValue(complete(at, member.getValue(), rules.get("additionalProperties")));
+                complete(keyPath, TextNode.valueOf(key), rules.get("propertyNames"));
+                field.setValue(
+                        complete(keyPath, field.getValue(), rules.get("additionalProperties")));
             } else if (known.has(key)) {
-                member.setValue(complete(at, member.getValue(), known.get(key)));
+                field.setValue(complete(keyPath, field.getValue(), known.get(key)));
             } else {
                 var names = new TreeSet<String>();
                 known.fieldNames().forEachRemaining(names::add);
-                input.problem(at, "unknown key; valid keys are " + String.join(", ", names));
+                source.addError(keyPath, "unknown key; valid keys are " + String.join(", ", names));
             }
         }
     }
 
-    private void fill(String path, ObjectNode section, JsonNode rules) {
+    private void applyDefaults(String path, ObjectNode section, JsonNode rules) {
         for (Map.Entry<String, JsonNode> key : rules.path("properties").properties()) {
-            JsonNode absent = key.getValue().get("default");
-            if (absent != null && !section.has(key.getKey())) {
-                String at = ConfigDocument.join(path, key.getKey());
-                section.set(key.getKey(), complete(at, absent.deepCopy(), key.getValue()));
+            JsonNode defaultValue = key.getValue().get("default");
+            if (defaultValue != null && !section.has(key.getKey())) {
+                String keyPath = ConfigDocument.join(path, key.getKey());
+                section.set(
+                        key.getKey(), complete(keyPath, defaultValue.deepCopy(), key.getValue()));
             }
         }
         for (JsonNode key : rules.path("required")) {
             if (!section.has(key.textValue())) {
                 JsonNode description = rules.at("/properties/" + key.textValue() + "/description");
-                input.problem(
+                source.addError(
                         ConfigDocument.join(path, key.textValue()),
                         "missing: " + description.asText());
             }
@@ -117,31 +121,31 @@ public final class ConfigSchema {
      * Returns the schema with {@code $ref} resolved. For {@code oneOf}, returns the first
      * alternative that matches the value, or the first alternative if none matches.
      */
-    private static JsonNode rules(JsonNode schema, JsonNode value) {
+    private static JsonNode resolve(JsonNode schema, JsonNode value) {
         if (schema.has("$ref")) {
             ObjectNode rules = ROOT.at(schema.get("$ref").textValue().substring(1)).deepCopy();
             JsonNode properties = rules.path("properties").deepCopy();
             rules.setAll((ObjectNode) schema);
-            if (properties instanceof ObjectNode more && schema.has("properties")) {
-                more.setAll((ObjectNode) schema.get("properties"));
-                more.properties().removeIf(key -> key.getValue().isBoolean());
-                rules.set("properties", more);
+            if (properties instanceof ObjectNode merged && schema.has("properties")) {
+                merged.setAll((ObjectNode) schema.get("properties"));
+                merged.properties().removeIf(key -> key.getValue().isBoolean());
+                rules.set("properties", merged);
             }
             rules.remove("$ref");
-            return rules(rules, value);
+            return resolve(rules, value);
         }
-        JsonNode forms = schema.path("oneOf");
-        for (JsonNode form : forms) {
-            JsonNode rules = rules(form, value);
-            if (fits(value, rules)) {
+        JsonNode alternatives = schema.path("oneOf");
+        for (JsonNode alternative : alternatives) {
+            JsonNode rules = resolve(alternative, value);
+            if (matches(value, rules)) {
                 return rules;
             }
         }
-        return forms.isEmpty() ? schema : rules(forms.get(0), value);
+        return alternatives.isEmpty() ? schema : resolve(alternatives.get(0), value);
     }
 
     /** Returns whether the value matches the schema, without validating its fields or elements. */
-    private static boolean fits(JsonNode value, JsonNode rules) {
+    private static boolean matches(JsonNode value, JsonNode rules) {
         if (rules.has("enum")) {
             return rules.get("enum").valueStream().anyMatch(value::equals);
         }
@@ -167,13 +171,13 @@ public final class ConfigSchema {
         try {
             Duration duration = GoDuration.parse(text);
             return duration.compareTo(GoDuration.parse(minDuration.textValue())) >= 0
-                    && duration.compareTo(LONGEST) <= 0;
+                    && duration.compareTo(MAX_DURATION) <= 0;
         } catch (IllegalArgumentException e) {
             return false;
         }
     }
 
-    private static String expected(JsonNode rules) {
+    private static String describeExpected(JsonNode rules) {
         if (rules.has("minimum")) {
             return "a number from %s to %s".formatted(rules.get("minimum"), rules.get("maximum"));
         }
@@ -193,7 +197,7 @@ public final class ConfigSchema {
                 : "a mapping";
     }
 
-    private static String found(JsonNode value) {
+    private static String describeValue(JsonNode value) {
         return switch (value.getNodeType()) {
             case OBJECT -> value.isEmpty() ? "nothing" : "a mapping";
             case ARRAY -> value.isEmpty() ? "nothing" : "a list";

@@ -35,8 +35,8 @@ public record ConfigTemplate(String text) {
             Pattern.compile("(?m)^[ \\t]*defaults([ \\t].*)?\\n");
 
     /** A source of the lines that replace a directive. */
-    public interface Lines {
-        String of(String word, @Nullable String key);
+    public interface DirectiveExpander {
+        String expand(String word, @Nullable String key);
     }
 
     /**
@@ -50,32 +50,35 @@ public record ConfigTemplate(String text) {
         List<String> lines = new ArrayList<>();
         List<String> sections = sections(text);
         boolean global = false;
-        int number = 0;
+        int lineNumber = 0;
         for (String line : text.split("\n", -1)) {
-            number++;
-            String where = file + ":" + number + ": ";
+            lineNumber++;
+            String location = file + ":" + lineNumber + ": ";
             if (line.chars().anyMatch(c -> c < ' ' && c != '\t' || c == 127)) {
-                problems.add(where + "control characters are not allowed");
+                problems.add(location + "control characters are not allowed");
                 continue;
             }
             Matcher directive = DIRECTIVE.matcher(line);
             if (directive.matches()) {
                 String problem =
-                        problem(directive.group(1), directive.group(2), sections.get(number - 1));
+                        validateDirective(
+                                directive.group(1),
+                                directive.group(2),
+                                sections.get(lineNumber - 1));
                 if (problem != null) {
-                    problems.add(where + problem);
+                    problems.add(location + problem);
                 }
                 global |= directive.group(1).equals("global");
             }
-            String name = sections.get(number - 1).replaceFirst(".* ", "");
+            String name = sections.get(lineNumber - 1).replaceFirst(".* ", "");
             if (line.matches("\\s*server\\s+srv\\d+\\s.*") && text.contains("@servers " + name)) {
                 problems.add(
-                        where
+                        location
                                 + "server names of the form srvN are reserved for @servers; rename this server");
             }
             if (!line.strip().startsWith("#") && line.contains("{{")) {
                 problems.add(
-                        where
+                        location
                                 + "\"{{\" template syntax is not supported; use @servers KEY for the "
                                 + "servers of a service, and \"${NAME}\" for an environment variable");
             }
@@ -99,9 +102,9 @@ public record ConfigTemplate(String text) {
         List<String> sections = new ArrayList<>();
         String section = "";
         for (String line : text.split("\n", -1)) {
-            Matcher begins = SECTION.matcher(line);
-            if (begins.find()) {
-                section = begins.group().strip().replaceAll("\\s+", " ");
+            Matcher header = SECTION.matcher(line);
+            if (header.find()) {
+                section = header.group().strip().replaceAll("\\s+", " ");
             }
             sections.add(section);
         }
@@ -115,28 +118,29 @@ public record ConfigTemplate(String text) {
      */
     public static Map<String, String> settings(String text) {
         Map<String, String> settings = new HashMap<>();
-        Map<String, String> named = new HashMap<>();
-        String last = "";
+        Map<String, String> namedDefaults = new HashMap<>();
+        String lastDefaults = "";
         for (String section : text.split("(?m)(?=" + SECTION + ")")) {
             List<String> words =
                     List.of(section.lines().findFirst().orElse("").strip().split("\\s+"));
             int from = words.indexOf("from") + 1;
             boolean isDefaults = words.getFirst().equals("defaults");
-            String whole = (isDefaults ? "" : last) + section;
+            String effective = (isDefaults ? "" : lastDefaults) + section;
             if (from > 0 && from < words.size()) {
-                whole = named.getOrDefault(words.get(from), "") + section;
+                effective = namedDefaults.getOrDefault(words.get(from), "") + section;
             }
             if (isDefaults) {
-                last = whole;
-                named.put(words.size() > 1 ? words.get(1) : "", whole);
+                lastDefaults = effective;
+                namedDefaults.put(words.size() > 1 ? words.get(1) : "", effective);
             } else if (words.size() > 1 && words.getFirst().matches("backend|listen")) {
-                settings.put(words.get(1), whole);
+                settings.put(words.get(1), effective);
             }
         }
         return settings;
     }
 
-    private static @Nullable String problem(String word, @Nullable String key, String section) {
+    private static @Nullable String validateDirective(
+            String word, @Nullable String key, String section) {
         return switch (word) {
             case "global", "defaults", "frontends" ->
                     key == null ? null : "@" + word + " does not take an argument";
@@ -160,16 +164,16 @@ public record ConfigTemplate(String text) {
      * Returns a template with {@code @frontends} appended if it is missing, and with
      * {@code @backend} appended for each service that has no directive yet.
      */
-    public ConfigTemplate with(Collection<String> services) {
-        Set<String> placed = places().keySet();
-        var more = new StringBuilder(text);
+    public ConfigTemplate withServices(Collection<String> services) {
+        Set<String> placed = serviceDirectives().keySet();
+        var extended = new StringBuilder(text);
         if (!text.contains("@frontends")) {
-            more.append("\n@frontends");
+            extended.append("\n@frontends");
         }
         services.stream()
                 .filter(key -> !placed.contains(key))
-                .forEach(key -> more.append("\n@backend ").append(key));
-        return new ConfigTemplate(more.toString());
+                .forEach(key -> extended.append("\n@backend ").append(key));
+        return new ConfigTemplate(extended.toString());
     }
 
     /**
@@ -218,14 +222,14 @@ public record ConfigTemplate(String text) {
      * Returns the directive, {@code backend} or {@code servers}, of each service in the template,
      * by service key.
      */
-    public Map<String, String> places() {
-        Map<String, String> places = new TreeMap<>();
+    public Map<String, String> serviceDirectives() {
+        Map<String, String> directives = new TreeMap<>();
         text.lines()
                 .map(DIRECTIVE::matcher)
                 .filter(directive ->
                         directive.matches() && directive.group(1).matches("backend|servers"))
-                .forEach(directive -> places.put(directive.group(2), directive.group(1)));
-        return places;
+                .forEach(directive -> directives.put(directive.group(2), directive.group(1)));
+        return directives;
     }
 
     /** Returns the lines of all global sections. */
@@ -233,18 +237,18 @@ public record ConfigTemplate(String text) {
         List<String> lines = List.of(text.split("\n", -1));
         List<String> sections = sections(text);
         return IntStream.range(0, lines.size())
-                .filter(at -> sections.get(at).equals("global"))
+                .filter(i -> sections.get(i).equals("global"))
                 .mapToObj(lines::get)
                 .toList();
     }
 
-    public String render(Lines lines) {
+    public String render(DirectiveExpander expander) {
         var out = new StringBuilder();
         text.lines()
                 .forEach(line -> {
                     Matcher directive = DIRECTIVE.matcher(line);
                     if (directive.matches()) {
-                        out.append(lines.of(directive.group(1), directive.group(2)));
+                        out.append(expander.expand(directive.group(1), directive.group(2)));
                     } else {
                         out.append(line).append('\n');
                     }

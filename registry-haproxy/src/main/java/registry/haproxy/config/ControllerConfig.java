@@ -49,20 +49,21 @@ public record ControllerConfig(
     }
 
     /** Returns a copy with a different data directory and different services. */
-    public ControllerConfig with(Path folder, List<ServiceConfig> others, List<String> without) {
+    public ControllerConfig with(
+            Path newDataDir, List<ServiceConfig> newServices, List<String> newUnpublished) {
         return new ControllerConfig(
                 file,
                 agents,
                 agentsTls,
                 token,
                 waitTime,
-                folder,
+                newDataDir,
                 listen,
                 haproxy,
                 frontends,
                 publish,
-                List.copyOf(others),
-                List.copyOf(without));
+                List.copyOf(newServices),
+                List.copyOf(newUnpublished));
     }
 
     /** Returns the path of the map file from which HAProxy loads the routes of a frontend. */
@@ -82,12 +83,12 @@ public record ControllerConfig(
             String name,
             String verify) {
         private ClientTls client() {
-            TlsFile both = TlsFile.of("agents_tls.certificate", certificate);
+            TlsFile certificateFile = TlsFile.of("agents_tls.certificate", certificate);
             return new ClientTls(
                     new TlsFiles(
                             TlsFile.of("agents_tls.ca", ca),
-                            both,
-                            key == null ? both : new TlsFile("agents_tls.key", key)),
+                            certificateFile,
+                            key == null ? certificateFile : new TlsFile("agents_tls.key", key)),
                     verify.equals("required"),
                     name,
                     new ClientTls.Options(

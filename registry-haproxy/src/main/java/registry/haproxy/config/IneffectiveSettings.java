@@ -23,12 +23,12 @@ final class IneffectiveSettings {
 
     private static final String[] HTTP_CHECK_KEYS = {"path", "method", "host", "expect"};
 
-    private final ConfigDocument input;
+    private final ConfigDocument document;
     private final Section root;
     private final ControllerConfig config;
 
     /** The directive, {@code backend} or {@code servers}, of each service in the template. */
-    private final Map<String, String> places;
+    private final Map<String, String> serviceDirectives;
 
     /** The lines of each backend of the template, preceded by those of its defaults. */
     private final Map<String, String> templateSections;
@@ -63,12 +63,12 @@ final class IneffectiveSettings {
      *
      * @param original the file without defaults; it must conform to the schema
      */
-    IneffectiveSettings(ConfigDocument input, JsonNode given, ControllerConfig config) {
-        this.input = input;
-        this.root = new Section("", given);
+    IneffectiveSettings(ConfigDocument document, JsonNode original, ControllerConfig config) {
+        this.document = document;
+        this.root = new Section("", original);
         this.config = config;
         ConfigTemplate template = config.haproxy().template();
-        this.places = template == null ? Map.of() : template.places();
+        this.serviceDirectives = template == null ? Map.of() : template.serviceDirectives();
         this.templateSections =
                 template == null ? Map.of() : ConfigTemplate.settings(template.text());
     }
@@ -92,8 +92,8 @@ final class IneffectiveSettings {
                     checkBackend(services.child(key), key);
                 });
         JsonNode rules = root.values().path("publish");
-        for (int at = 0; at < rules.size(); at++) {
-            checkBackend(new Section("publish[" + at + "]", rules.get(at)), "");
+        for (int i = 0; i < rules.size(); i++) {
+            checkBackend(new Section("publish[" + i + "]", rules.get(i)), "");
         }
     }
 
@@ -142,7 +142,7 @@ final class IneffectiveSettings {
      */
     private void checkBackend(Section service, String key) {
         String lines = templateSections.getOrDefault(key, "");
-        if ("servers".equals(places.get(key))) {
+        if ("servers".equals(serviceDirectives.get(key))) {
             checkTemplateSection(service, BackendSection.of(lines));
         } else {
             String balance = "balance " + service.values().path("balance").asText("roundrobin");
@@ -166,8 +166,8 @@ final class IneffectiveSettings {
     }
 
     private void checkTemplateSection(Section service, BackendSection section) {
-        String why = "the template defines this backend; set it in the section with @servers";
-        reject(service, why, "balance", "backend");
+        String reason = "the template defines this backend; set it in the section with @servers";
+        reject(service, reason, "balance", "backend");
         section.last("mode")
                 .filter(line -> !line.equals("mode " + service.text("mode")))
                 .ifPresent(line -> reject(service, "the template sets " + line, "mode"));
@@ -215,9 +215,9 @@ final class IneffectiveSettings {
                             section.last("hash-type").orElse("").startsWith("hash-type consistent");
                 };
         if (!keepsPercentages) {
-            String why =
+            String reason =
                     "\"balance %s\" cannot keep percentages; use roundrobin, random, or a hash with \"hash-type consistent\"";
-            reject(service, why.formatted(balance), "split");
+            reject(service, reason.formatted(balance), "split");
         }
     }
 
@@ -252,7 +252,7 @@ final class IneffectiveSettings {
             }
         });
         if (service.text("datacenter").equals("any")) {
-            input.problem(
+            document.addError(
                     service.child("datacenter").path(),
                     "expected the name of a datacenter, because with \"any\" two HAProxy "
                             + "instances may choose different writers");
@@ -260,10 +260,10 @@ final class IneffectiveSettings {
     }
 
     /** Reports each of the given keys that is set in the section as having no effect. */
-    private void reject(Section section, String why, String... keys) {
+    private void reject(Section section, String reason, String... keys) {
         for (String key : keys) {
             if (section.has(key)) {
-                input.problem(section.child(key).path(), "has no effect: " + why);
+                document.addError(section.child(key).path(), "has no effect: " + reason);
             }
         }
     }

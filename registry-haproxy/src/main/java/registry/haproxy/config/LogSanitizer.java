@@ -2,7 +2,7 @@ package registry.haproxy.config;
 
 /** Escaping of untrusted text for log messages and terminal output. */
 public final class LogSanitizer {
-    private static final int MAX = 80;
+    private static final int MAX_LENGTH = 80;
 
     private LogSanitizer() {}
 
@@ -12,8 +12,8 @@ public final class LogSanitizer {
      */
     public static String of(String text) {
         var out = new StringBuilder();
-        for (int at = 0; at < text.length() && at < MAX; at++) {
-            char c = text.charAt(at);
+        for (int i = 0; i < text.length() && i < MAX_LENGTH; i++) {
+            char c = text.charAt(i);
             switch (c) {
                 case '\n' -> out.append("\\n");
                 case '\r' -> out.append("\\r");
@@ -28,7 +28,7 @@ public final class LogSanitizer {
                 }
             }
         }
-        if (text.length() > MAX) {
+        if (text.length() > MAX_LENGTH) {
             out.append("… (").append(text.length()).append(" characters)");
         }
         return out.toString();

@@ -42,7 +42,7 @@ import registry.haproxy.runtime.WorkerApi;
  */
 public final class ConfigFile {
     private static final Logger LOG = LoggerFactory.getLogger(ConfigFile.class);
-    private static final long VALIDATION_SECONDS = 20;
+    private static final long VALIDATION_TIMEOUT_SECONDS = 20;
     private static final Pattern PREFIX =
             Pattern.compile("\\[[A-Z]+] .*?\\(\\d+\\) : (config : )?(parsing )?");
     private static final Pattern VERSION = Pattern.compile("set-var proc\\.cfgver int\\((\\d+)\\)");
@@ -60,7 +60,7 @@ public final class ConfigFile {
         return path;
     }
 
-    private Path beside(String suffix) {
+    private Path withSuffix(String suffix) {
         return path.resolveSibling(path.getFileName() + suffix);
     }
 
@@ -72,7 +72,7 @@ public final class ConfigFile {
                 : "";
     }
 
-    private void keepAs(Path copy) throws IOException {
+    private void copyTo(Path copy) throws IOException {
         AtomicFile.write(copy, Files.readAllBytes(path), path);
     }
 
@@ -84,11 +84,11 @@ public final class ConfigFile {
 
     void write(String text) throws IOException {
         if (written != null && Files.exists(path) && !text().equals(written)) {
-            keepAs(beside(".edited"));
+            copyTo(withSuffix(".edited"));
             LOG.warn(
                     "overwriting manual changes to HAProxy configuration: path={} backup={}",
                     path,
-                    beside(".edited"));
+                    withSuffix(".edited"));
         }
         AtomicFile.write(path, text, path);
         written = text;
@@ -98,7 +98,7 @@ public final class ConfigFile {
      * Validates {@code text} with {@code haproxy -c}. Returns the error, or null if there is none.
      */
     @Nullable String validate(String text) throws IOException {
-        return validate(text, beside(".check"));
+        return validate(text, withSuffix(".check"));
     }
 
     /**
@@ -107,24 +107,25 @@ public final class ConfigFile {
      *
      * @return the error, or null if the configuration is valid or HAProxy cannot be run
      */
-    public static @Nullable String refusal(ControllerConfig config) throws IOException {
+    public static @Nullable String validationError(ControllerConfig config) throws IOException {
         Map<String, List<Optional<DesiredServer>>> empty = new HashMap<>();
         config.services().forEach(service -> empty.put(service.key(), List.of(Optional.empty())));
-        Path folder = Files.createTempDirectory("registry-haproxy");
+        Path directory = Files.createTempDirectory("registry-haproxy");
         try {
-            ControllerConfig trial = config.with(folder, config.services(), List.of());
+            ControllerConfig trial = config.with(directory, config.services(), List.of());
             var renderer = new ConfigRenderer(trial);
             renderer.routes().save(config.haproxy().config());
             // A frontend in a template contains the literal path of its route map.
             String text =
                     renderer.render(1, empty)
-                            .replace(config.dataDir() + "/routes-", folder + "/routes-");
+                            .replace(config.dataDir() + "/routes-", directory + "/routes-");
             // A missing state file is a warning, which "zero-warning" turns into an error.
-            Path state = Files.writeString(folder.resolve("state"), ServerStates.HEADER);
+            Path state = Files.writeString(directory.resolve("state"), ServerStates.HEADER);
             text = text.replace(renderer.stateFile(empty).toString(), state.toString());
-            return new ConfigFile(config.haproxy()).validate(text, folder.resolve("haproxy.cfg"));
+            return new ConfigFile(config.haproxy())
+                    .validate(text, directory.resolve("haproxy.cfg"));
         } finally {
-            DurableFiles.deleteTree(folder);
+            DurableFiles.deleteTree(directory);
         }
     }
 
@@ -155,7 +156,7 @@ public final class ConfigFile {
             }
             String output =
                     new String(check.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-            if (!check.waitFor(VALIDATION_SECONDS, TimeUnit.SECONDS)) {
+            if (!check.waitFor(VALIDATION_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
                 check.destroyForcibly();
                 return "haproxy -c timed out";
             }
@@ -166,11 +167,14 @@ public final class ConfigFile {
                                 LOG.warn("haproxy -c reported a warning: warning=\"{}\"", warning));
                 return null;
             }
-            return HaproxyVersion.ofProgram(haproxy.binary())
-                    .filter(version -> version.compareTo(HaproxyVersion.OLDEST) < 0)
+            return HaproxyVersion.ofBinary(haproxy.binary())
+                    .filter(version -> version.compareTo(HaproxyVersion.MIN_SUPPORTED) < 0)
                     .map(version ->
                             "%s is HAProxy %s, but %s or later is required"
-                                    .formatted(haproxy.binary(), version, HaproxyVersion.OLDEST))
+                                    .formatted(
+                                            haproxy.binary(),
+                                            version,
+                                            HaproxyVersion.MIN_SUPPORTED))
                     .orElseGet(() -> "haproxy -c: " + alerts(output, candidate, lines));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -181,10 +185,10 @@ public final class ConfigFile {
     }
 
     /** Returns the concatenated contents of the other configuration files that HAProxy loads. */
-    static String others(HaproxyConfig haproxy) {
+    static String readOtherFiles(HaproxyConfig haproxy) {
         var text = new StringBuilder();
         try {
-            for (Path file : new ConfigFile(haproxy).parts()) {
+            for (Path file : new ConfigFile(haproxy).configFiles()) {
                 if (!file.equals(haproxy.config()) && Files.exists(file)) {
                     text.append(Files.readString(file, StandardCharsets.ISO_8859_1)).append('\n');
                 }
@@ -203,29 +207,29 @@ public final class ConfigFile {
      */
     private List<String> command(Path candidate) throws IOException {
         List<String> command = new ArrayList<>(List.of(haproxy.binary(), "-W", "-c"));
-        for (Path part : parts()) {
-            command.addAll(List.of("-f", (part.equals(path) ? candidate : part).toString()));
+        for (Path file : configFiles()) {
+            command.addAll(List.of("-f", (file.equals(path) ? candidate : file).toString()));
         }
         return command;
     }
 
-    private List<Path> parts() throws IOException {
-        List<Path> parts = new ArrayList<>();
+    private List<Path> configFiles() throws IOException {
+        List<Path> files = new ArrayList<>();
         for (Path file : haproxy.files()) {
-            parts.addAll(Files.isDirectory(file) ? parts(file) : List.of(file));
+            files.addAll(Files.isDirectory(file) ? configFiles(file) : List.of(file));
         }
-        return parts;
+        return files;
     }
 
-    private Set<Path> parts(Path folder) throws IOException {
-        Set<Path> parts = new TreeSet<>();
-        if (folder.equals(path.getParent())) {
-            parts.add(path);
+    private Set<Path> configFiles(Path directory) throws IOException {
+        Set<Path> files = new TreeSet<>();
+        if (directory.equals(path.getParent())) {
+            files.add(path);
         }
-        try (DirectoryStream<Path> found = Files.newDirectoryStream(folder, "[!.]*.cfg")) {
-            found.forEach(parts::add);
+        try (DirectoryStream<Path> found = Files.newDirectoryStream(directory, "[!.]*.cfg")) {
+            found.forEach(files::add);
         }
-        return parts;
+        return files;
     }
 
     private static String alerts(String output, Path candidate, List<String> text) {
@@ -266,34 +270,34 @@ public final class ConfigFile {
      * {@code candidate} is deleted after validation.
      */
     private static String explain(String alert, Path candidate, List<String> text) {
-        String what = PREFIX.matcher(alert).replaceFirst("");
+        String message = PREFIX.matcher(alert).replaceFirst("");
         String file = "[" + candidate + ":";
-        if (!what.startsWith(file)) {
-            return what;
+        if (!message.startsWith(file)) {
+            return message;
         }
-        int end = what.indexOf(']');
-        int number = Integer.parseInt(what.substring(file.length(), end));
-        return LogSanitizer.quoted(text.get(number - 1).strip()) + what.substring(end + 1);
+        int end = message.indexOf(']');
+        int number = Integer.parseInt(message.substring(file.length(), end));
+        return LogSanitizer.quoted(text.get(number - 1).strip()) + message.substring(end + 1);
     }
 
     /** Backs up the current file before it is replaced by one that HAProxy has not loaded yet. */
-    void keepGood() throws IOException {
-        String present = text();
-        if (present.isEmpty()) {
+    void backUp() throws IOException {
+        String current = text();
+        if (current.isEmpty()) {
             return;
         }
-        Path original = beside(".orig");
-        if (!present.startsWith(ConfigRenderer.MARK) && !Files.exists(original)) {
-            keepAs(original);
+        Path original = withSuffix(".orig");
+        if (!current.startsWith(ConfigRenderer.HEADER_PREFIX) && !Files.exists(original)) {
+            copyTo(original);
             LOG.info("saved original HAProxy configuration: path={} backup={}", path, original);
         }
-        keepAs(beside(".good"));
+        copyTo(withSuffix(".good"));
     }
 
     /** Restores the backup after a failed reload, so that HAProxy can still be restarted. */
-    void restoreGood() throws IOException {
-        if (Files.exists(beside(".good"))) {
-            Files.move(beside(".good"), path, StandardCopyOption.ATOMIC_MOVE);
+    void restoreBackup() throws IOException {
+        if (Files.exists(withSuffix(".good"))) {
+            Files.move(withSuffix(".good"), path, StandardCopyOption.ATOMIC_MOVE);
             written = null;
         }
     }

@@ -38,7 +38,7 @@ import registry.haproxy.runtime.HaproxyVersion;
  */
 public final class ConfigRenderer {
     /** The start of every generated file. */
-    static final String MARK = "# Written by registry-haproxy";
+    static final String HEADER_PREFIX = "# Written by registry-haproxy";
 
     /** The weight of a server with an agent check, of which the agent reports a percentage. */
     static final int AGENT_WEIGHT = 100;
@@ -49,12 +49,13 @@ public final class ConfigRenderer {
      */
     private static final String NO_ROUTE = "no-route:";
 
-    private static final Pattern FIRST = Pattern.compile("(?m)^\\s*balance\\s+first\\b");
+    private static final Pattern BALANCE_FIRST = Pattern.compile("(?m)^\\s*balance\\s+first\\b");
 
-    private static final Pattern CHOICE = Pattern.compile("\\s*(use|default)_backend\\s.*");
+    private static final Pattern BACKEND_SELECTION =
+            Pattern.compile("\\s*(use|default)_backend\\s.*");
 
     /** The template that is used if none is configured. */
-    private static final ConfigTemplate WHOLE =
+    private static final ConfigTemplate DEFAULT_TEMPLATE =
             new ConfigTemplate("\nglobal\n@global\n\ndefaults\n@defaults\n@frontends");
 
     private final ControllerConfig config;
@@ -62,12 +63,12 @@ public final class ConfigRenderer {
     private final Map<String, ServiceConfig> services = new LinkedHashMap<>();
     private final RouteMaps routes;
     private final ConfigTemplate template;
-    private final Map<String, String> places;
-    private final boolean ownStateFile;
+    private final Map<String, String> serviceDirectives;
+    private final boolean hasUserStateFile;
     private final boolean forbidsWarnings;
 
     /** The contents of the other configuration files that HAProxy loads. */
-    private final String others;
+    private final String otherFilesText;
 
     /** The user's global directives from all sources, without comments. */
     private final List<String> global;
@@ -78,7 +79,7 @@ public final class ConfigRenderer {
 
     private RequestForwarding forwarding = new RequestForwarding(List.of(), "");
 
-    private Map<String, Integer> versionOf = Map.of();
+    private Map<String, Integer> versionedSlotCounts = Map.of();
     private long version;
 
     /**
@@ -88,7 +89,8 @@ public final class ConfigRenderer {
     public ConfigRenderer(ControllerConfig config) {
         this(
                 config,
-                HaproxyVersion.ofProgram(config.haproxy().binary()).orElse(HaproxyVersion.OLDEST));
+                HaproxyVersion.ofBinary(config.haproxy().binary())
+                        .orElse(HaproxyVersion.MIN_SUPPORTED));
     }
 
     /** Creates a renderer for a specific HAProxy version. */
@@ -98,22 +100,22 @@ public final class ConfigRenderer {
         this.routes = RouteMaps.of(config);
         config.services().forEach(service -> services.put(service.key(), service));
         this.template =
-                Objects.requireNonNullElse(config.haproxy().template(), WHOLE)
-                        .with(services.keySet())
+                Objects.requireNonNullElse(config.haproxy().template(), DEFAULT_TEMPLATE)
+                        .withServices(services.keySet())
                         .withSections(RequestForwarding::prepareSection)
                         .withInternalSections();
-        this.places = template.places();
-        this.others = ConfigFile.others(config.haproxy());
+        this.serviceDirectives = template.serviceDirectives();
+        this.otherFilesText = ConfigFile.readOtherFiles(config.haproxy());
         this.global =
                 Stream.of(
-                                new ConfigTemplate(others).global(),
+                                new ConfigTemplate(otherFilesText).global(),
                                 template.global(),
                                 config.haproxy().global())
                         .flatMap(List::stream)
                         .map(raw -> raw.replaceFirst("#.*", "").strip().replaceAll("\\s+", " "))
                         .toList();
-        this.ownStateFile = isGiven("server-state-file");
-        this.forbidsWarnings = isGiven("zero-warning");
+        this.hasUserStateFile = isSet("server-state-file");
+        this.forbidsWarnings = isSet("zero-warning");
         // Health checks and request forwarding depend on the backend sections, so render once
         // without them and parse the result.
         String userText = text();
@@ -121,14 +123,16 @@ public final class ConfigRenderer {
         services.forEach((key, service) -> {
             var section = BackendSection.of(settings.getOrDefault(key, ""));
             sections.put(key, section);
-            checks.put(key, CheckPolicy.of(service, section, "backend".equals(places.get(key))));
+            checks.put(
+                    key,
+                    CheckPolicy.of(service, section, "backend".equals(serviceDirectives.get(key))));
         });
         this.forwarding = new RequestForwarding(sections.values(), userText);
     }
 
     /** Returns the configuration from all files that HAProxy loads, without the instances. */
     String text() {
-        return others + render(0, Map.of());
+        return otherFilesText + render(0, Map.of());
     }
 
     public ControllerConfig config() {
@@ -139,12 +143,12 @@ public final class ConfigRenderer {
         return services.get(backend);
     }
 
-    public boolean isFirst(ServiceConfig service) {
-        return FIRST.matcher(settings.getOrDefault(service.key(), "")).find();
+    public boolean usesBalanceFirst(ServiceConfig service) {
+        return BALANCE_FIRST.matcher(settings.getOrDefault(service.key(), "")).find();
     }
 
     /** Returns whether HAProxy closes a server's connections as soon as it is marked as down. */
-    boolean endsWhenDown(ServiceConfig service) {
+    boolean closesConnectionsWhenDown(ServiceConfig service) {
         return addedOptions(service).contains(" on-marked-down shutdown-sessions");
     }
 
@@ -157,7 +161,7 @@ public final class ConfigRenderer {
     }
 
     /** Returns the comment that marks the backend of a removed service. */
-    static String removedMark(ServiceConfig service) {
+    static String removedComment(ServiceConfig service) {
         return "# The service " + service.key() + " was removed. Its backend is draining.";
     }
 
@@ -168,8 +172,8 @@ public final class ConfigRenderer {
             servers.append(service.key());
             for (PlacedServer server :
                     PlacedServer.of(service, slots.getOrDefault(service.key(), List.of()))) {
-                if (server.member().isPresent()) {
-                    servers.append(ServerLine.of(server.name(), server.id(), server.member()));
+                if (server.instance().isPresent()) {
+                    servers.append(ServerLine.of(server.name(), server.id(), server.instance()));
                 }
             }
         }
@@ -224,7 +228,7 @@ public final class ConfigRenderer {
      * @param slots the number of slots of each service, by key
      */
     public long version(Map<String, Integer> slots) {
-        if (version == 0 || !slots.equals(versionOf)) {
+        if (version == 0 || !slots.equals(versionedSlotCounts)) {
             Map<String, List<Optional<DesiredServer>>> empty = new HashMap<>();
             slots.forEach(
                     (key, count) -> empty.put(key, Collections.nCopies(count, Optional.empty())));
@@ -234,7 +238,7 @@ public final class ConfigRenderer {
             services.values().forEach(service -> text.append(options(service)));
             byte[] bytes = text.toString().getBytes(StandardCharsets.UTF_8);
             version = Math.max(1, Long.parseLong(Sha256.hex(bytes, 5), 16)) << 8;
-            versionOf = slots;
+            versionedSlotCounts = slots;
         }
         return version;
     }
@@ -269,10 +273,12 @@ public final class ConfigRenderer {
 
     public String render(long version, Map<String, List<Optional<DesiredServer>>> slots) {
         var out = new StringBuilder(4096);
-        out.append(MARK + " from ").append(config.file());
+        out.append(HEADER_PREFIX + " from ").append(config.file());
         out.append(". Do not edit; changes will be overwritten.\n");
         Path stateFile = stateFile(slots);
-        out.append(template.render((word, key) -> lines(word, key, version, stateFile, slots)));
+        out.append(
+                template.render(
+                        (word, key) -> expandDirective(word, key, version, stateFile, slots)));
         if (out.indexOf("default_backend " + NO_ROUTE) > 0) {
             out.append(
                     """
@@ -320,7 +326,7 @@ public final class ConfigRenderer {
     }
 
     /** Returns the lines that replace a template directive. */
-    private String lines(
+    private String expandDirective(
             String word,
             @Nullable String key,
             long version,
@@ -355,13 +361,13 @@ public final class ConfigRenderer {
      * request on another server.
      */
     boolean isRetried(String key) {
-        return "backend".equals(places.get(key));
+        return "backend".equals(serviceDirectives.get(key));
     }
 
     private void frontends(StringBuilder out) {
         config.frontends().stream()
                 .filter(shared -> !shared.bind().isEmpty())
-                .forEach(shared -> shared(out, shared));
+                .forEach(shared -> sharedFrontend(out, shared));
         config.services().stream()
                 .filter(service -> !service.bind().isEmpty())
                 .forEach(service -> frontend(out, service));
@@ -370,10 +376,10 @@ public final class ConfigRenderer {
     private void global(StringBuilder out, long version, Path stateFile) {
         HaproxyConfig haproxy = config.haproxy();
         if (haproxy.maxConnections() != null) {
-            unlessGiven(out, "maxconn", "maxconn " + haproxy.maxConnections());
+            addUnlessSet(out, "maxconn", "maxconn " + haproxy.maxConnections());
             // HAProxy counts a file descriptor for each unused slot. Without this line it would
             // exit, instead of logging a warning, if that estimate exceeds the process's limit.
-            unlessGiven(out, "(no )?strict-limits", "no strict-limits");
+            addUnlessSet(out, "(no )?strict-limits", "no strict-limits");
         }
         AdminSocket.missing(haproxy.socket(), global)
                 .ifPresent(socket ->
@@ -382,12 +388,12 @@ public final class ConfigRenderer {
                                 "stats socket "
                                         + socket
                                         + " mode 600 level admin expose-fd listeners"));
-        if (others.isEmpty()) {
-            unlessGiven(out, "stats timeout", "stats timeout 30s");
+        if (otherFilesText.isEmpty()) {
+            addUnlessSet(out, "stats timeout", "stats timeout 30s");
             // Limit how long old workers keep running after a reload.
-            unlessGiven(out, "(hard-stop-after|mworker-max-reloads)", "hard-stop-after 1h");
+            addUnlessSet(out, "(hard-stop-after|mworker-max-reloads)", "hard-stop-after 1h");
         }
-        unlessGiven(out, "server-state-file", "server-state-file " + stateFile);
+        addUnlessSet(out, "server-state-file", "server-state-file " + stateFile);
         line(out, "set-var proc.cfgver int(" + version + ")");
         haproxy.global().forEach(raw -> line(out, raw));
     }
@@ -397,13 +403,13 @@ public final class ConfigRenderer {
      *
      * @param pattern a regular expression for the first words of an equivalent directive
      */
-    private void unlessGiven(StringBuilder out, String pattern, String line) {
-        if (!isGiven(pattern)) {
+    private void addUnlessSet(StringBuilder out, String pattern, String line) {
+        if (!isSet(pattern)) {
             line(out, line);
         }
     }
 
-    private boolean isGiven(String pattern) {
+    private boolean isSet(String pattern) {
         return global(pattern + "( .*)?").isPresent();
     }
 
@@ -429,23 +435,23 @@ public final class ConfigRenderer {
      * Writes a shared frontend. It routes by the longest matching path prefix, trying the exact
      * host first, then the wildcard for its parent domain, and then any host.
      */
-    private void shared(StringBuilder out, FrontendConfig shared) {
+    private void sharedFrontend(StringBuilder out, FrontendConfig shared) {
         String lookUp = ",concat(,txn.route_path,/),map_beg(" + config.mapFile(shared.key()) + ")";
         String unless = " unless { var(txn.route) -m found }";
         frontend(out, shared.key(), Mode.HTTP);
         shared.bind().forEach(bind -> line(out, "bind " + bind + tls(shared.tls(), Mode.HTTP)));
-        Predicate<String> chooses = raw -> CHOICE.matcher(raw).matches();
-        shared.frontend().stream().filter(chooses.negate()).forEach(raw -> line(out, raw));
+        Predicate<String> selectsBackend = raw -> BACKEND_SELECTION.matcher(raw).matches();
+        shared.frontend().stream().filter(selectsBackend.negate()).forEach(raw -> line(out, raw));
         line(out, "http-request set-var(txn.route_host) req.hdr(host),field(1,:),lower");
         line(out, "http-request set-var(txn.route_path) path");
         line(out, "http-request set-var(txn.route) var(txn.route_host)" + lookUp);
         String domain = "var(txn.route_host),regsub(^[^.]*,*)";
         line(out, "http-request set-var(txn.route) " + domain + lookUp + unless);
         line(out, "http-request set-var(txn.route) str(*)" + lookUp + unless);
-        List<String> choices = shared.frontend().stream().filter(chooses).toList();
-        choices.forEach(raw -> line(out, raw));
+        List<String> selections = shared.frontend().stream().filter(selectsBackend).toList();
+        selections.forEach(raw -> line(out, raw));
         line(out, "use_backend %[var(txn.route)] if { var(txn.route) -m found }");
-        if (choices.stream().noneMatch(raw -> raw.strip().startsWith("default"))) {
+        if (selections.stream().noneMatch(raw -> raw.strip().startsWith("default"))) {
             String service = shared.defaultService();
             line(out, "default_backend " + (service == null ? NO_ROUTE : service));
         }
@@ -501,18 +507,18 @@ public final class ConfigRenderer {
      *
      * @param directory the socket directory as HAProxy sees it, which changes after a chroot
      */
-    private String entrance(String folder, String name) {
-        String whole = config.haproxy().config() + " " + name;
-        String hash = Sha256.hex(whole.getBytes(StandardCharsets.UTF_8), 4);
-        return folder + "/registry-" + hash + ".sock";
+    private String internalSocket(String directory, String name) {
+        String identity = config.haproxy().config() + " " + name;
+        String hash = Sha256.hex(identity.getBytes(StandardCharsets.UTF_8), 4);
+        return directory + "/registry-" + hash + ".sock";
     }
 
     private String bind(String name) {
         String owner = global("(user|uid) .*").map(line -> " " + line).orElse("");
-        return "bind " + entrance(sockets(), name) + " mode 600" + owner;
+        return "bind " + internalSocket(socketDirectory(), name) + " mode 600" + owner;
     }
 
-    private String sockets() {
+    private String socketDirectory() {
         return global("chroot .*")
                 .map(line -> line.substring("chroot ".length()))
                 .orElse(String.valueOf(config.haproxy().socket().getParent()));
@@ -520,14 +526,14 @@ public final class ConfigRenderer {
 
     /** Returns the server address and options for connecting to the socket of {@link #bind}. */
     private String internalAddress(String key) {
-        String folder = global("chroot .*").isPresent() ? "" : sockets();
-        return "unix@" + entrance(folder, key) + " send-proxy-v2 no-ssl ";
+        String directory = global("chroot .*").isPresent() ? "" : socketDirectory();
+        return "unix@" + internalSocket(directory, key) + " send-proxy-v2 no-ssl ";
     }
 
     private void backend(StringBuilder out, ServiceConfig service) {
         out.append("\nbackend ").append(service.key()).append('\n');
         if (service.removed()) {
-            line(out, removedMark(service));
+            line(out, removedComment(service));
         }
         line(out, mode(service.mode()));
         line(out, "balance " + service.balance());
@@ -548,17 +554,17 @@ public final class ConfigRenderer {
             ServiceConfig service,
             Path stateFile,
             List<Optional<DesiredServer>> slots) {
-        line(out, "load-server-state-from-file " + (ownStateFile ? "local" : "global"));
-        if (ownStateFile) {
+        line(out, "load-server-state-from-file " + (hasUserStateFile ? "local" : "global"));
+        if (hasUserStateFile) {
             line(out, "server-state-file-name " + stateFile);
         }
         String options = options(service);
         for (PlacedServer server : PlacedServer.of(service, slots)) {
-            line(out, ServerLine.of(server.name(), server.id(), server.member()) + options);
+            line(out, ServerLine.of(server.name(), server.id(), server.instance()) + options);
         }
         if (service.standby() != null) {
             String server = "server " + service.backup() + " " + internalAddress(service.standby());
-            line(out, server + "backup id " + (SlotLayout.MOST + 1));
+            line(out, server + "backup id " + (SlotLayout.MAX_SLOTS + 1));
         }
         forwarding
                 .servers(section(service.key()), this::internalAddress)
@@ -570,8 +576,8 @@ public final class ConfigRenderer {
     }
 
     private static void line(StringBuilder out, String text) {
-        for (int at = 0; at < text.length(); at++) {
-            if (text.charAt(at) < ' ' || text.charAt(at) == 127) {
+        for (int i = 0; i < text.length(); i++) {
+            if (text.charAt(i) < ' ' || text.charAt(i) == 127) {
                 throw new IllegalStateException(
                         "generated configuration line contains a control character: "
                                 + LogSanitizer.quoted(text));

@@ -30,12 +30,13 @@ final class ConfigUpdater {
      * The arguments of {@link Reloader#step}, and the inputs from which {@code desired} was
      * rendered.
      */
-    private record Target(Inputs inputs, RenderedConfig wanted, @Nullable RenderedConfig running) {}
+    private record Target(
+            Inputs inputs, RenderedConfig desired, @Nullable RenderedConfig running) {}
 
     private record Inputs(
             ConfigRenderer renderer,
             long version,
-            Map<String, List<Optional<DesiredServer>>> places) {}
+            Map<String, List<Optional<DesiredServer>>> assignments) {}
 
     private volatile @Nullable Target target;
 
@@ -103,13 +104,13 @@ final class ConfigUpdater {
 
     /** Returns whether a step has completed with the service's servers as last rendered. */
     boolean isWritten(ServiceConfig service) {
-        Target wanted = target;
+        Target latest = target;
         Target done = written;
-        return wanted != null
+        return latest != null
                 && done != null
                 && Objects.equals(
-                        wanted.inputs().places().get(service.key()),
-                        done.inputs().places().get(service.key()));
+                        latest.inputs().assignments().get(service.key()),
+                        done.inputs().assignments().get(service.key()));
     }
 
     /** Returns the error of the last step, or null if it succeeded. */
@@ -124,21 +125,21 @@ final class ConfigUpdater {
 
     private Inputs inputs(ConfigRenderer renderer, long version, Map<String, List<Slot>> actual) {
         return new Inputs(
-                renderer, version, slotLayout.places(renderer.config().services(), actual));
+                renderer, version, slotLayout.assign(renderer.config().services(), actual));
     }
 
     private RenderedConfig render(Inputs inputs) {
         ConfigRenderer renderer = inputs.renderer();
         long version = inputs.version();
-        Map<String, List<Optional<DesiredServer>>> places = inputs.places();
+        Map<String, List<Optional<DesiredServer>>> assignments = inputs.assignments();
         RenderedConfig cached = inputs.equals(lastInputs) ? lastRendered : null;
         lastInputs = inputs;
         lastRendered =
                 new RenderedConfig(
                         version,
-                        cached == null ? renderer.render(version, places) : cached.text(),
-                        cached == null ? renderer.stateFile(places) : cached.stateFile(),
-                        states.render(renderer, places));
+                        cached == null ? renderer.render(version, assignments) : cached.text(),
+                        cached == null ? renderer.stateFile(assignments) : cached.stateFile(),
+                        states.render(renderer, assignments));
         return lastRendered;
     }
 
@@ -156,7 +157,11 @@ final class ConfigUpdater {
             return; // The reconciler reports that HAProxy is not running.
         }
         try (session) {
-            reloader.step(current.wanted(), current.running(), Engine.version(session), session);
+            reloader.step(
+                    current.desired(),
+                    current.running(),
+                    Reconciler.readLoadedVersion(session),
+                    session);
         }
         written = current;
     }

@@ -51,7 +51,7 @@ final class OldWorkers {
          * The PID of the worker that was current when the connections were closed; 0 if they have
          * not been closed.
          */
-        long closedUnder;
+        long closedWorkerPid;
 
         Tracked(ServiceConfig service) {
             this.service = service;
@@ -84,7 +84,7 @@ final class OldWorkers {
             throws IOException {
         Map<Server, Slot> slots = track(renderer, current);
         if (!hasReadOldWorkers) {
-            for (long pid : master.look().oldExcept(worker)) {
+            for (long pid : master.processes().oldExcept(worker)) {
                 track(renderer, servers(master.worker(pid)));
             }
             hasReadOldWorkers = true;
@@ -99,9 +99,9 @@ final class OldWorkers {
                 entry.leftAt = now;
             }
             if (!isDue(renderer, server.endpoint(), entry, slot, now)) {
-                entry.closedUnder = 0;
-            } else if (entry.closedUnder == 0
-                    || entry.leftAt != null && entry.closedUnder != worker) {
+                entry.closedWorkerPid = 0;
+            } else if (entry.closedWorkerPid == 0
+                    || entry.leftAt != null && entry.closedWorkerPid != worker) {
                 // After a reload, close again: the previous worker may have been replaced before
                 // it closed its own connections to an instance that has left.
                 due.add(server);
@@ -112,12 +112,13 @@ final class OldWorkers {
         }
         tracked.forEach((server, entry) -> {
             if (due.contains(server)) {
-                entry.closedUnder = worker;
+                entry.closedWorkerPid = worker;
             }
         });
         tracked.entrySet()
-                .removeIf(
-                        one -> one.getValue().closedUnder != 0 && !slots.containsKey(one.getKey()));
+                .removeIf(mapping ->
+                        mapping.getValue().closedWorkerPid != 0
+                                && !slots.containsKey(mapping.getKey()));
     }
 
     /**
@@ -125,7 +126,7 @@ final class OldWorkers {
      */
     boolean isDraining() {
         return tracked.values().stream()
-                .anyMatch(one -> one.leftAt != null && one.closedUnder == 0);
+                .anyMatch(entry -> entry.leftAt != null && entry.closedWorkerPid == 0);
     }
 
     private boolean isDue(
@@ -141,7 +142,7 @@ final class OldWorkers {
         if (slot != null && slot.isInService() && slot.isUp()) {
             return false;
         }
-        return renderer.endsWhenDown(service)
+        return renderer.closesConnectionsWhenDown(service)
                 || desired.expired(service).contains(endpoint)
                 || slot != null
                         && UnresponsiveServers.isUnresponsive(renderer, desired, service, slot);
@@ -179,7 +180,7 @@ final class OldWorkers {
     private static void closeInAll(MasterCli master, long worker, Set<Server> due)
             throws IOException {
         IOException failure = null;
-        for (long pid : master.look().oldExcept(worker)) {
+        for (long pid : master.processes().oldExcept(worker)) {
             try {
                 close(master.worker(pid), pid, due);
             } catch (IOException e) {

@@ -14,18 +14,18 @@ import registry.haproxy.runtime.Slot;
  *
  * @param instance the instance, or empty for an unused slot
  */
-record PlacedServer(String name, int id, Optional<DesiredServer> member) {
+record PlacedServer(String name, int id, Optional<DesiredServer> instance) {
     /** Assigns names and IDs to the result of {@link SlotLayout#assign}. */
     static List<PlacedServer> of(ServiceConfig service, List<Optional<DesiredServer>> slots) {
         List<PlacedServer> servers = new ArrayList<>();
         Set<String> names = new HashSet<>();
         for (int number = 1; number <= slots.size(); number++) {
-            Optional<DesiredServer> member = slots.get(number - 1);
+            Optional<DesiredServer> instance = slots.get(number - 1);
             if (!service.dynamic()) {
-                servers.add(new PlacedServer("srv" + number, number, member));
-            } else if (member.isPresent()) {
-                String name = Slot.name(member.get(), names);
-                servers.add(new PlacedServer(name, Slot.ADDED + number, member));
+                servers.add(new PlacedServer("srv" + number, number, instance));
+            } else if (instance.isPresent()) {
+                String name = Slot.name(instance.get(), names);
+                servers.add(new PlacedServer(name, Slot.DYNAMIC_ID_BASE + number, instance));
             }
         }
         return servers;

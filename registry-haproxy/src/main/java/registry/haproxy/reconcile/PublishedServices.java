@@ -44,23 +44,23 @@ public final class PublishedServices implements Runnable {
      * The limit for each rule. Every service uses memory here and in HAProxy, and one connection to
      * the agent.
      */
-    private static final int MOST = 1000;
+    private static final int MAX_SERVICES = 1000;
 
-    private static final int MOST_TOLD = 20;
-    private static final Pattern LABEL =
+    private static final int MAX_REPORTED_ERRORS = 20;
+    private static final Pattern DNS_LABEL =
             Pattern.compile("[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?");
-    private static final Duration PATIENCE = Duration.ofSeconds(10);
-    private static final long PAUSE = Duration.ofMillis(500).toNanos();
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
+    private static final long MIN_POLL_INTERVAL_NANOS = Duration.ofMillis(500).toNanos();
 
     /**
      * The rate limit for changes: one a minute, after a burst of 20. Each change causes a reload,
      * and the old worker keeps running as long as it has connections.
      */
-    private static final long EACH = Duration.ofMinutes(1).toNanos();
+    private static final long CHANGE_INTERVAL_NANOS = Duration.ofMinutes(1).toNanos();
 
     private final DesiredState desired;
     private final Supplier<List<RegistryClient>> agents;
-    private final Consumer<ControllerConfig> changed;
+    private final Consumer<ControllerConfig> onChange;
 
     /**
      * The tags of each matching service, by name. If two services need the same host name, the
@@ -71,17 +71,17 @@ public final class PublishedServices implements Runnable {
 
     /** The validation errors of the services that HAProxy rejected, by name. */
     @GuardedBy("this")
-    private final Map<String, String> refused = new HashMap<>();
+    private final Map<String, String> rejected = new HashMap<>();
 
-    private volatile ControllerConfig input;
+    private volatile ControllerConfig baseConfig;
 
     @GuardedBy("this")
-    private ControllerConfig served;
+    private ControllerConfig effectiveConfig;
 
-    private int agent;
+    private int agentIndex;
     private long index;
     private boolean failing;
-    private long paidUntil = System.nanoTime();
+    private long rateLimitDebtUntil = System.nanoTime();
 
     /**
      * Creates a watch that starts with the services in the persisted state, because the registry
@@ -91,24 +91,24 @@ public final class PublishedServices implements Runnable {
      * @param onChange receives the configuration with the published services added
      */
     public PublishedServices(
-            ControllerConfig input,
+            ControllerConfig baseConfig,
             DesiredState desired,
             Supplier<List<RegistryClient>> agents,
-            Consumer<ControllerConfig> changed) {
-        this.input = input;
+            Consumer<ControllerConfig> onChange) {
+        this.baseConfig = baseConfig;
         this.desired = desired;
         this.agents = agents;
-        this.changed = changed;
+        this.onChange = onChange;
         for (String key : desired.keys()) {
             String name = key.substring(key.indexOf(':') + 1);
-            for (ObjectNode rule : input.publish()) {
+            for (ObjectNode rule : baseConfig.publish()) {
                 ServiceConfig service = services(rule, name, Set.of()).getFirst();
                 if (service.key().equals(key) && desired.isKnown(service)) {
                     listed.put(name, Set.of(text(rule, "tag")));
                 }
             }
         }
-        served = complete(input, listed, refused);
+        effectiveConfig = withPublished(baseConfig, listed, rejected);
     }
 
     /**
@@ -116,10 +116,12 @@ public final class PublishedServices implements Runnable {
      *
      * @throws IOException if no agent responds
      */
-    public static ControllerConfig ask(ControllerConfig input)
+    public static ControllerConfig fetch(ControllerConfig baseConfig)
             throws IOException, InterruptedException {
-        List<RegistryClient> agents = CatalogWatches.clients(input);
-        var published = new PublishedServices(input, DesiredState.of(input), () -> agents, _ -> {});
+        List<RegistryClient> agents = CatalogWatches.clients(baseConfig);
+        var published =
+                new PublishedServices(
+                        baseConfig, DesiredState.of(baseConfig), () -> agents, _ -> {});
         for (int tries = 0; tries < agents.size(); tries++) {
             if (published.poll()) {
                 return published.served();
@@ -129,10 +131,10 @@ public final class PublishedServices implements Runnable {
     }
 
     /** Applies a reloaded configuration, and retries the services that HAProxy rejected. */
-    public synchronized void replace(ControllerConfig next) {
-        input = next;
-        refused.clear();
-        serve(accepted());
+    public synchronized void updateConfig(ControllerConfig next) {
+        baseConfig = next;
+        rejected.clear();
+        serve(validatedConfig());
     }
 
     /** Watches the catalog until the thread is interrupted. */
@@ -141,8 +143,8 @@ public final class PublishedServices implements Runnable {
         try {
             while (true) {
                 failing = !poll();
-                long wait = paidUntil - System.nanoTime() - 20 * EACH;
-                Thread.sleep(Duration.ofNanos(Math.max(PAUSE, wait)));
+                long wait = rateLimitDebtUntil - System.nanoTime() - 20 * CHANGE_INTERVAL_NANOS;
+                Thread.sleep(Duration.ofNanos(Math.max(MIN_POLL_INTERVAL_NANOS, wait)));
             }
         } catch (InterruptedException e) {
             // The controller is stopping.
@@ -154,18 +156,20 @@ public final class PublishedServices implements Runnable {
      * the next agent.
      */
     private boolean poll() throws InterruptedException {
-        if (input.publish().isEmpty()) {
+        if (baseConfig.publish().isEmpty()) {
             return true;
         }
         List<RegistryClient> all = agents.get();
         try {
-            String question = "/v1/catalog/services?wait=5s&index=" + index;
-            RegistryClient.Answer answer = all.get(agent % all.size()).get(question, PATIENCE);
-            if (!answer.isOk()) {
-                throw new IOException("status " + answer.status() + ": " + answer.text());
+            String path = "/v1/catalog/services?wait=5s&index=" + index;
+            RegistryClient.Answer response =
+                    all.get(agentIndex % all.size()).get(path, REQUEST_TIMEOUT);
+            if (!response.isOk()) {
+                throw new IOException("status " + response.status() + ": " + response.text());
             }
-            index = answer.index().orElse(0);
-            take(oldestFirst(all.get(agent % all.size()), Json.tree(answer.body())));
+            index = response.index().orElse(0);
+            applyServiceList(
+                    oldestFirst(all.get(agentIndex % all.size()), Json.tree(response.body())));
             return true;
         } catch (IOException | UncheckedIOException e) {
             if (!failing) {
@@ -174,7 +178,7 @@ public final class PublishedServices implements Runnable {
                         LogSanitizer.of(String.valueOf(e.getMessage())));
             }
             index = 0;
-            agent++;
+            agentIndex++;
             return false;
         }
     }
@@ -185,29 +189,31 @@ public final class PublishedServices implements Runnable {
      */
     private JsonNode oldestFirst(RegistryClient client, JsonNode services)
             throws IOException, InterruptedException {
-        if (services.size() <= MOST) {
+        if (services.size() <= MAX_SERVICES) {
             return services;
         }
-        Map<String, Long> since = new HashMap<>();
+        Map<String, Long> createIndexes = new HashMap<>();
         for (Map.Entry<String, JsonNode> service : services.properties()) {
             String name = service.getKey();
             if (isPublished(tags(service.getValue())) && !isListed(name)) {
                 String path = UrlQuery.path("/v1/catalog/service/", name);
-                Json.tree(client.get(path, PATIENCE).body())
+                Json.tree(client.get(path, REQUEST_TIMEOUT).body())
                         .forEach(instance ->
-                                since.merge(
+                                createIndexes.merge(
                                         name, instance.path("CreateIndex").asLong(), Math::min));
             }
         }
         ObjectNode sorted = Json.mapper().createObjectNode();
         services.properties().stream()
-                .sorted(Comparator.comparing(one -> since.getOrDefault(one.getKey(), 0L)))
-                .forEach(one -> sorted.set(one.getKey(), one.getValue()));
+                .sorted(
+                        Comparator.comparing(
+                                entry -> createIndexes.getOrDefault(entry.getKey(), 0L)))
+                .forEach(entry -> sorted.set(entry.getKey(), entry.getValue()));
         return sorted;
     }
 
     private synchronized ControllerConfig served() {
-        return served;
+        return effectiveConfig;
     }
 
     private synchronized boolean isListed(String name) {
@@ -215,7 +221,7 @@ public final class PublishedServices implements Runnable {
     }
 
     private boolean isPublished(Set<String> tags) {
-        return input.publish().stream().anyMatch(rule -> tags.contains(text(rule, "tag")));
+        return baseConfig.publish().stream().anyMatch(rule -> tags.contains(text(rule, "tag")));
     }
 
     private static Set<String> tags(JsonNode list) {
@@ -224,24 +230,25 @@ public final class PublishedServices implements Runnable {
 
     /** Applies a response from {@code /v1/catalog/services}. */
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
-    synchronized void take(JsonNode services) {
-        Map<String, Set<String>> now = new LinkedHashMap<>();
+    synchronized void applyServiceList(JsonNode services) {
+        Map<String, Set<String>> current = new LinkedHashMap<>();
         for (Map.Entry<String, JsonNode> service : services.properties()) {
             Set<String> tags = tags(service.getValue());
             if (isPublished(tags)) {
-                now.put(service.getKey(), tags);
+                current.put(service.getKey(), tags);
             }
         }
         // A deregistered service keeps its backend until a reload is needed for another reason.
-        if (listed.entrySet().containsAll(now.entrySet())
-                && served.unpublishedServices().isEmpty()) {
+        if (listed.entrySet().containsAll(current.entrySet())
+                && effectiveConfig.unpublishedServices().isEmpty()) {
             return;
         }
-        listed.keySet().removeIf(name -> !now.containsKey(name) && !hasInstances(name));
-        listed.putAll(now);
-        if (!complete(input, listed, refused).equals(served)) {
-            paidUntil = Math.max(paidUntil, System.nanoTime()) + EACH;
-            serve(accepted());
+        listed.keySet().removeIf(name -> !current.containsKey(name) && !hasInstances(name));
+        listed.putAll(current);
+        if (!withPublished(baseConfig, listed, rejected).equals(effectiveConfig)) {
+            rateLimitDebtUntil =
+                    Math.max(rateLimitDebtUntil, System.nanoTime()) + CHANGE_INTERVAL_NANOS;
+            serve(validatedConfig());
         }
     }
 
@@ -250,10 +257,10 @@ public final class PublishedServices implements Runnable {
      * block the others.
      */
     @GuardedBy("this")
-    private ControllerConfig accepted() {
-        ControllerConfig next = complete(input, listed, refused);
-        while (!next.services().equals(input.services()) && noteRefusals(next)) {
-            next = complete(input, listed, refused);
+    private ControllerConfig validatedConfig() {
+        ControllerConfig next = withPublished(baseConfig, listed, rejected);
+        while (!next.services().equals(baseConfig.services()) && recordRejections(next)) {
+            next = withPublished(baseConfig, listed, rejected);
         }
         return next;
     }
@@ -264,9 +271,9 @@ public final class PublishedServices implements Runnable {
      */
     @GuardedBy("this")
     private boolean hasInstances(String name) {
-        return served.services().stream()
+        return effectiveConfig.services().stream()
                 .filter(service -> service.key().endsWith(":" + name))
-                .anyMatch(service -> !desired.members(service).orElse(List.of()).isEmpty());
+                .anyMatch(service -> !desired.instances(service).orElse(List.of()).isEmpty());
     }
 
     /**
@@ -274,31 +281,31 @@ public final class PublishedServices implements Runnable {
      * mentions. Returns whether there were new ones.
      */
     @GuardedBy("this")
-    private boolean noteRefusals(ControllerConfig next) {
-        int before = refused.size();
-        String why;
+    private boolean recordRejections(ControllerConfig next) {
+        int before = rejected.size();
+        String error;
         try {
-            why = String.valueOf(ConfigFile.refusal(next));
+            error = String.valueOf(ConfigFile.validationError(next));
         } catch (IOException e) {
             return false; // The reconciler will hit the same error and report it.
         }
         for (ServiceConfig service : next.services()) {
             String key = service.key();
-            if (key.contains(":") && why.matches("(?s)(.*[^\\w:.-])?" + key + "([^\\w:.-].*)?")) {
-                refused.put(service.service(), why);
+            if (key.contains(":") && error.matches("(?s)(.*[^\\w:.-])?" + key + "([^\\w:.-].*)?")) {
+                rejected.put(service.service(), error);
             }
         }
-        return refused.size() > before;
+        return rejected.size() > before;
     }
 
     @GuardedBy("this")
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     private void serve(ControllerConfig next) {
         next.unpublishedServices().stream()
-                .filter(one -> !served.unpublishedServices().contains(one))
-                .forEach(one -> LOG.warn("failed to publish service: error=\"{}\"", one));
-        served = next;
-        changed.accept(next);
+                .filter(entry -> !effectiveConfig.unpublishedServices().contains(entry))
+                .forEach(entry -> LOG.warn("failed to publish service: error=\"{}\"", entry));
+        effectiveConfig = next;
+        onChange.accept(next);
     }
 
     /**
@@ -308,14 +315,16 @@ public final class PublishedServices implements Runnable {
      * @param listed the tags of each service in the catalog, by name
      * @param rejected the validation errors of the services that must not be added, by name
      */
-    public static ControllerConfig complete(
-            ControllerConfig input, Map<String, Set<String>> listed, Map<String, String> refused) {
-        List<ServiceConfig> services = new ArrayList<>(input.services());
+    public static ControllerConfig withPublished(
+            ControllerConfig baseConfig,
+            Map<String, Set<String>> listed,
+            Map<String, String> rejected) {
+        List<ServiceConfig> services = new ArrayList<>(baseConfig.services());
         Set<String> keys = services.stream().map(ServiceConfig::key).collect(Collectors.toSet());
         Map<String, String> owners = new HashMap<>();
-        input.services().forEach(service -> own(owners, service));
+        baseConfig.services().forEach(service -> claimHosts(owners, service));
         List<String> unpublishedServices = new ArrayList<>();
-        for (ObjectNode rule : input.publish()) {
+        for (ObjectNode rule : baseConfig.publish()) {
             int before = services.size();
             listed.forEach((name, tags) -> {
                 String key = text(rule, "frontend") + ":" + name;
@@ -323,27 +332,31 @@ public final class PublishedServices implements Runnable {
                     return;
                 }
                 String owner = owners.get(text(rule, "frontend") + " " + host(rule, name));
-                String why = refused.get(name);
-                if (!LABEL.matcher(name).matches()) {
-                    why = "name is not a valid DNS label";
+                String error = rejected.get(name);
+                if (!DNS_LABEL.matcher(name).matches()) {
+                    error = "name is not a valid DNS label";
                 } else if (owner != null) {
-                    why = "host name is already used by " + owner;
-                } else if (services.size() - before >= MOST) {
-                    why = "more than " + MOST + " services have the tag " + text(rule, "tag");
+                    error = "host name is already used by " + owner;
+                } else if (services.size() - before >= MAX_SERVICES) {
+                    error =
+                            "more than "
+                                    + MAX_SERVICES
+                                    + " services have the tag "
+                                    + text(rule, "tag");
                 }
-                if (why == null) {
+                if (error == null) {
                     List<ServiceConfig> published = services(rule, name, keys);
-                    own(owners, published.getFirst());
+                    claimHosts(owners, published.getFirst());
                     services.addAll(published);
-                } else if (unpublishedServices.size() < MOST_TOLD) {
-                    unpublishedServices.add(LogSanitizer.of(name) + ": " + why);
+                } else if (unpublishedServices.size() < MAX_REPORTED_ERRORS) {
+                    unpublishedServices.add(LogSanitizer.of(name) + ": " + error);
                 }
             });
         }
-        return input.with(input.dataDir(), services, unpublishedServices);
+        return baseConfig.with(baseConfig.dataDir(), services, unpublishedServices);
     }
 
-    private static void own(Map<String, String> owners, ServiceConfig service) {
+    private static void claimHosts(Map<String, String> owners, ServiceConfig service) {
         for (Route route : service.routes()) {
             for (String host : route.hosts()) {
                 owners.put(route.frontend() + " " + host.toLowerCase(Locale.ROOT), service.key());
@@ -375,9 +388,9 @@ public final class PublishedServices implements Runnable {
                 .addAll(tags.isTextual() ? List.of(tags) : tags.valueStream().toList());
         // Service lookups ignore case, but ACLs do not. Require an exact match, so that a client
         // that may register "Shop" cannot receive the traffic of "shop".
-        String exactly = "Service.Service == `" + name + "`";
-        String own = rule.has("filter") ? "(" + text(rule, "filter") + ") and " : "";
-        service.put("filter", own + exactly);
+        String nameFilter = "Service.Service == `" + name + "`";
+        String ruleFilter = rule.has("filter") ? "(" + text(rule, "filter") + ") and " : "";
+        service.put("filter", ruleFilter + nameFilter);
         return ConfigReader.services(service.without(List.of("tag", "host", "frontend")), keys);
     }
 }

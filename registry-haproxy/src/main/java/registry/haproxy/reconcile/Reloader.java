@@ -40,17 +40,17 @@ import registry.haproxy.runtime.RuntimeApi.Session;
 public final class Reloader {
     private static final Logger LOG = LoggerFactory.getLogger(Reloader.class);
 
-    private static final Duration APART = Duration.ofSeconds(2);
-    private static final Duration PATIENCE = Duration.ofSeconds(2);
-    private static final Duration REFUSED_PATIENCE = Duration.ofMillis(300);
+    private static final Duration MIN_RELOAD_INTERVAL = Duration.ofSeconds(2);
+    private static final Duration RELOAD_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration SEND_RETRY_DELAY = Duration.ofMillis(300);
     // The master does not respond while it loads its files, which is slow with many certificates.
-    private static final Duration LONGEST_LOAD = Duration.ofMinutes(2);
-    private static final int MOST_TRIES = 3;
-    private static final Duration REJECTED = Duration.ofSeconds(30);
-    private static final Duration LONGEST_REJECTED = Duration.ofHours(1);
+    private static final Duration LOAD_TIMEOUT = Duration.ofMinutes(2);
+    private static final int MAX_ATTEMPTS = 3;
+    private static final Duration MIN_RETRY_DELAY = Duration.ofSeconds(30);
+    private static final Duration MAX_RETRY_DELAY = Duration.ofHours(1);
 
     private final ConfigFile file;
-    private final Path socketFolder;
+    private final Path socketDirectory;
     private final StateFiles stateFiles;
     private final @Nullable MasterCli master;
     private final LongSupplier nanoTime;
@@ -73,7 +73,12 @@ public final class Reloader {
 
     /** A reload that was requested but is not yet confirmed. */
     private record Pending(
-            long version, int failedBefore, long begun, long sent, Duration patience, int tries) {}
+            long version,
+            int failedBefore,
+            long startedAt,
+            long sentAt,
+            Duration timeout,
+            int attempts) {}
 
     /**
      * A configuration that failed and is not retried before {@code retryAt}.
@@ -81,7 +86,7 @@ public final class Reloader {
      * @param version the rejected version, or 0 for all versions after a failed load, whose cause,
      *     such as a port in use, would affect them too
      */
-    private record Rejected(long version, String why, Duration pause, long until) {}
+    private record Rejected(long version, String reason, Duration retryDelay, long retryAt) {}
 
     /**
      * Creates a reloader.
@@ -95,11 +100,11 @@ public final class Reloader {
 
     Reloader(HaproxyConfig haproxy, @Nullable MasterCli master, LongSupplier nanoTime) {
         this.file = new ConfigFile(haproxy);
-        this.socketFolder = Objects.requireNonNull(haproxy.socket().getParent());
+        this.socketDirectory = Objects.requireNonNull(haproxy.socket().getParent());
         this.stateFiles = new StateFiles(haproxy);
         this.master = master;
         this.nanoTime = nanoTime;
-        this.lastReload = nanoTime.getAsLong() - APART.toNanos();
+        this.lastReload = nanoTime.getAsLong() - MIN_RELOAD_INTERVAL.toNanos();
     }
 
     @Nullable MasterCli master() {
@@ -118,7 +123,7 @@ public final class Reloader {
      * Allows a rejected configuration to be retried immediately, because the cause may have been
      * fixed.
      */
-    void forgetRejection() {
+    void clearRejection() {
         rejected = null;
     }
 
@@ -128,7 +133,7 @@ public final class Reloader {
      */
     @Nullable String rejection() {
         Rejected last = rejected;
-        return last == null ? null : last.why();
+        return last == null ? null : last.reason();
     }
 
     /**
@@ -151,7 +156,7 @@ public final class Reloader {
             if (rejectIfInvalid(config)) {
                 return;
             }
-            file.keepGood();
+            file.backUp();
         }
         rejected = null;
         write(config);
@@ -167,10 +172,10 @@ public final class Reloader {
         if (reload == null || master == null) {
             return false;
         }
-        long age = nanoTime.getAsLong() - reload.sent();
+        long age = nanoTime.getAsLong() - reload.sentAt();
         try {
-            return age < PATIENCE.toNanos()
-                    || age < LONGEST_LOAD.toNanos() && master.look().old().contains(worker);
+            return age < RELOAD_TIMEOUT.toNanos()
+                    || age < LOAD_TIMEOUT.toNanos() && master.processes().old().contains(worker);
         } catch (IOException e) {
             return false;
         }
@@ -184,7 +189,7 @@ public final class Reloader {
      * @param loaded the version that the worker behind {@code session} reports; 0 for none
      */
     synchronized void step(
-            RenderedConfig wanted, @Nullable RenderedConfig running, long loaded, Session session)
+            RenderedConfig desired, @Nullable RenderedConfig running, long loaded, Session session)
             throws IOException {
         long pid = session.info("Pid");
         if (worker != 0 && worker != pid) {
@@ -194,20 +199,20 @@ public final class Reloader {
         worker = pid;
         if (pending != null && master != null) {
             verify(master, pending, loaded);
-        } else if (loaded == wanted.version()) {
+        } else if (loaded == desired.version()) {
             rejected = null;
-            write(wanted);
-        } else if (isRejected(wanted.version())) {
+            write(desired);
+        } else if (isRejected(desired.version())) {
             if (running != null && running.version() == loaded && file.version() == loaded) {
                 write(running);
             }
-        } else if (validated != wanted.version()) {
+        } else if (validated != desired.version()) {
             // Leave the reload to the next step, because the servers may have changed during
             // validation.
-            validated = rejectIfInvalid(wanted) ? 0 : wanted.version();
-        } else if (nanoTime.getAsLong() - lastReload >= APART.toNanos()
+            validated = rejectIfInvalid(desired) ? 0 : desired.version();
+        } else if (nanoTime.getAsLong() - lastReload >= MIN_RELOAD_INTERVAL.toNanos()
                 && !StickTables.wouldLoseEntries(session)) {
-            begin(wanted, loaded);
+            startReload(desired, loaded);
         }
     }
 
@@ -217,14 +222,14 @@ public final class Reloader {
     }
 
     @GuardedBy("this")
-    private void begin(RenderedConfig config, long loaded) throws IOException {
-        MasterCli.Processes processes = master == null ? null : master.look();
+    private void startReload(RenderedConfig config, long loaded) throws IOException {
+        MasterCli.Processes processes = master == null ? null : master.processes();
         if (processes != null && processes.isReplacing(worker)) {
             return;
         }
         validated = 0;
         if (file.version() == loaded) {
-            file.keepGood();
+            file.backUp();
         }
         write(config);
         long version = config.version();
@@ -233,76 +238,81 @@ public final class Reloader {
                     version,
                     "reload HAProxy manually to apply %s, or set haproxy.master_socket to "
                             + "enable automatic reloads".formatted(file.path()),
-                    REJECTED);
+                    MIN_RETRY_DELAY);
             return;
         }
         LOG.info("reloading HAProxy: config_version={}", version);
         long now = nanoTime.getAsLong();
-        send(master, new Pending(version, processes.failed(), now, now, PATIENCE, 0));
+        send(master, new Pending(version, processes.failed(), now, now, RELOAD_TIMEOUT, 0));
     }
 
     /** Sends a reload request and records the attempt. */
     @GuardedBy("this")
-    private void send(MasterCli to, Pending reload) {
+    private void send(MasterCli cli, Pending reload) {
         lastReload = nanoTime.getAsLong();
-        Duration patience = PATIENCE;
+        Duration timeout = RELOAD_TIMEOUT;
         try {
-            to.reload();
+            cli.reload();
         } catch (IOException e) {
-            patience = REFUSED_PATIENCE;
+            timeout = SEND_RETRY_DELAY;
         }
         pending =
                 new Pending(
                         reload.version(),
                         reload.failedBefore(),
-                        reload.begun(),
+                        reload.startedAt(),
                         nanoTime.getAsLong(),
-                        patience,
-                        reload.tries() + 1);
+                        timeout,
+                        reload.attempts() + 1);
     }
 
     @GuardedBy("this")
-    private void verify(MasterCli asked, Pending waiting, long loaded) throws IOException {
-        MasterCli.Processes seen = null;
+    private void verify(MasterCli cli, Pending reload, long loaded) throws IOException {
+        MasterCli.Processes processes = null;
         try {
-            seen = asked.look();
+            processes = cli.processes();
         } catch (IOException e) {
             LOG.debug("HAProxy master is not responding yet: error=\"{}\"", e.toString());
         }
         long now = nanoTime.getAsLong();
-        if (seen != null && loaded == waiting.version() && seen.workers().contains(worker)) {
+        if (processes != null
+                && loaded == reload.version()
+                && processes.workers().contains(worker)) {
             pending = null;
             reloads.incrementAndGet();
             lastReload = now;
-            Duration took = Duration.ofNanos(now - waiting.begun()).truncatedTo(ChronoUnit.MILLIS);
+            Duration elapsed =
+                    Duration.ofNanos(now - reload.startedAt()).truncatedTo(ChronoUnit.MILLIS);
             LOG.info(
                     "reloaded HAProxy: config_version={} duration={}",
                     loaded,
-                    GoDuration.format(took));
-        } else if (seen != null && hasFailed(seen, waiting, now)) {
+                    GoDuration.format(elapsed));
+        } else if (processes != null && hasFailed(processes, reload, now)) {
             pending = null;
-            file.restoreGood();
+            file.restoreBackup();
             reject(
                     0,
-                    "HAProxy could not load the configuration: " + asked.whyNotLoaded(),
-                    afterFailedLoad());
-        } else if (now - waiting.sent()
-                < (seen == null || seen.isReplacing(worker) ? LONGEST_LOAD : waiting.patience())
+                    "HAProxy could not load the configuration: " + cli.loadError(),
+                    nextBackoffDelay());
+        } else if (now - reload.sentAt()
+                < (processes == null || processes.isReplacing(worker)
+                                ? LOAD_TIMEOUT
+                                : reload.timeout())
                         .toNanos()) {
             return;
-        } else if (waiting.tries() == MOST_TRIES) {
+        } else if (reload.attempts() == MAX_ATTEMPTS) {
             pending = null;
             reject(
-                    waiting.version(),
+                    reload.version(),
                     "HAProxy was reloaded but did not load %s; start HAProxy with -f and "
                             + "this file and, if it runs in a container, mount the directory instead "
                             + "of the file".formatted(file.path()),
-                    REJECTED);
+                    MIN_RETRY_DELAY);
         } else {
             LOG.warn(
                     "HAProxy reload did not take effect, retrying: config_version={}",
-                    waiting.version());
-            send(asked, waiting);
+                    reload.version());
+            send(cli, reload);
         }
     }
 
@@ -310,11 +320,11 @@ public final class Reloader {
      * Returns whether the reload failed. HAProxy 3.2 does not count consecutive failures, but it
      * lists no current worker after one.
      */
-    private static boolean hasFailed(MasterCli.Processes seen, Pending reload, long now) {
-        return seen.failed() > reload.failedBefore()
-                || seen.failed() > 0
-                        && seen.workers().isEmpty()
-                        && now - reload.sent() >= PATIENCE.toNanos();
+    private static boolean hasFailed(MasterCli.Processes processes, Pending reload, long now) {
+        return processes.failed() > reload.failedBefore()
+                || processes.failed() > 0
+                        && processes.workers().isEmpty()
+                        && now - reload.sentAt() >= RELOAD_TIMEOUT.toNanos();
     }
 
     private boolean rejectIfInvalid(RenderedConfig config) throws IOException {
@@ -322,11 +332,11 @@ public final class Reloader {
         // Without the socket directory, HAProxy would fail at its next start, and "haproxy -c"
         // does not detect that.
         String problem =
-                Files.isDirectory(socketFolder)
+                Files.isDirectory(socketDirectory)
                         ? file.validate(config.text())
-                        : "haproxy.socket: directory does not exist: " + socketFolder;
+                        : "haproxy.socket: directory does not exist: " + socketDirectory;
         if (problem != null) {
-            reject(config.version(), problem, REJECTED);
+            reject(config.version(), problem, MIN_RETRY_DELAY);
         }
         return problem != null;
     }
@@ -336,24 +346,26 @@ public final class Reloader {
      * while HAProxy tries for two seconds to bind a port that is in use, it accepts no connections
      * on any other port.
      */
-    private Duration afterFailedLoad() {
+    private Duration nextBackoffDelay() {
         Rejected last = rejected;
         if (last == null || last.version() != 0) {
-            return REJECTED;
+            return MIN_RETRY_DELAY;
         }
-        Duration twice = last.pause().multipliedBy(2);
-        return twice.compareTo(LONGEST_REJECTED) < 0 ? twice : LONGEST_REJECTED;
+        Duration doubled = last.retryDelay().multipliedBy(2);
+        return doubled.compareTo(MAX_RETRY_DELAY) < 0 ? doubled : MAX_RETRY_DELAY;
     }
 
-    private void reject(long version, String why, Duration pause) {
-        LOG.error("failed to apply HAProxy configuration: error=\"{}\"", why);
-        rejected = new Rejected(version, why, pause, nanoTime.getAsLong() + pause.toNanos());
+    private void reject(long version, String reason, Duration retryDelay) {
+        LOG.error("failed to apply HAProxy configuration: error=\"{}\"", reason);
+        rejected =
+                new Rejected(
+                        version, reason, retryDelay, nanoTime.getAsLong() + retryDelay.toNanos());
     }
 
     private boolean isRejected(long version) {
         Rejected last = rejected;
         return last != null
                 && (last.version() == 0 || last.version() == version)
-                && nanoTime.getAsLong() - last.until() < 0;
+                && nanoTime.getAsLong() - last.retryAt() < 0;
     }
 }

@@ -64,7 +64,7 @@ public final class RemovedServices implements Runnable {
     private final ConfigFile configFile;
     private final DesiredState desired;
     private final @Nullable MasterCli master;
-    private final Consumer<ControllerConfig> changed;
+    private final Consumer<ControllerConfig> onChange;
 
     /** When each removed service was first seen as removed in haproxy.cfg, in nanoseconds. */
     @GuardedBy("this")
@@ -86,13 +86,13 @@ public final class RemovedServices implements Runnable {
             ControllerConfig config,
             DesiredState desired,
             @Nullable MasterCli master,
-            Consumer<ControllerConfig> changed) {
+            Consumer<ControllerConfig> onChange) {
         this.file = config.dataDir().resolve("services.json");
         this.configFile = new ConfigFile(config.haproxy());
         this.configured = config;
         this.desired = desired;
         this.master = master;
-        this.changed = changed;
+        this.onChange = onChange;
         try {
             served = StoredServices.read(file);
         } catch (IOException e) {
@@ -102,7 +102,7 @@ public final class RemovedServices implements Runnable {
 
     /** Switches to a new configuration. Runs {@code haproxy -c} if services are draining. */
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
-    public synchronized void replace(ControllerConfig next) {
+    public synchronized void updateConfig(ControllerConfig next) {
         configured = next;
         Set<String> keys = keys(next.services());
         List<ServiceConfig> removed =
@@ -124,11 +124,12 @@ public final class RemovedServices implements Runnable {
     private List<ServiceConfig> drainingBackends(List<ServiceConfig> removed) throws IOException {
         Map<String, String> sections = ConfigTemplate.settings(configFile.text());
         // The user may have kept the section and given it static servers.
-        Set<String> taken = ConfigTemplate.settings(new ConfigRenderer(configured).text()).keySet();
+        Set<String> definedBackends =
+                ConfigTemplate.settings(new ConfigRenderer(configured).text()).keySet();
         List<ServiceConfig> backends = new ArrayList<>();
         for (ServiceConfig service : removed) {
             String section = sections.get(service.key());
-            if (section != null && !taken.contains(service.key())) {
+            if (section != null && !definedBackends.contains(service.key())) {
                 ServiceConfig backend =
                         service.removed()
                                 ? service
@@ -141,8 +142,8 @@ public final class RemovedServices implements Runnable {
             }
         }
         // A removed backend may refer to a deleted file. That must not block the new configuration.
-        String error = backends.isEmpty() ? null : ConfigFile.refusal(extended(backends));
-        if (error != null && ConfigFile.refusal(configured) == null) {
+        String error = backends.isEmpty() ? null : ConfigFile.validationError(extended(backends));
+        if (error != null && ConfigFile.validationError(configured) == null) {
             throw new IOException(error);
         }
         return backends;
@@ -151,11 +152,13 @@ public final class RemovedServices implements Runnable {
     /** Returns the key of the HTTP service that now receives all requests of a removed one. */
     @GuardedBy("this")
     private Optional<String> successor(ServiceConfig removed) {
-        Set<String> entries = entries(removed);
+        Set<String> entryPoints = entryPoints(removed);
         Predicate<ServiceConfig> isSuccessor =
                 removed.removed()
                         ? service -> service.key().equals(removed.standby())
-                        : service -> !entries.isEmpty() && entries(service).containsAll(entries);
+                        : service ->
+                                !entryPoints.isEmpty()
+                                        && entryPoints(service).containsAll(entryPoints);
         return configured.services().stream()
                 .filter(service -> removed.mode() == Mode.HTTP && service.mode() == Mode.HTTP)
                 .filter(isSuccessor)
@@ -164,12 +167,12 @@ public final class RemovedServices implements Runnable {
     }
 
     /** Returns the addresses and routes through which clients reach a service. */
-    private static Set<String> entries(ServiceConfig service) {
-        Set<String> entries = new HashSet<>(service.bind());
+    private static Set<String> entryPoints(ServiceConfig service) {
+        Set<String> entryPoints = new HashSet<>(service.bind());
         service.routes()
                 .forEach(route ->
-                        route.keys().forEach(key -> entries.add(route.frontend() + " " + key)));
-        return entries;
+                        route.keys().forEach(key -> entryPoints.add(route.frontend() + " " + key)));
+        return entryPoints;
     }
 
     /**
@@ -221,7 +224,7 @@ public final class RemovedServices implements Runnable {
         List<ServiceConfig> draining = new ArrayList<>();
         for (ServiceConfig service : removed) {
             // Draining starts with the reload, which an invalid configuration can delay.
-            if (text.contains(ConfigRenderer.removedMark(service))) {
+            if (text.contains(ConfigRenderer.removedComment(service))) {
                 drainingSince.putIfAbsent(service.key(), now);
             }
             Duration age = Duration.ofNanos(now - drainingSince.getOrDefault(service.key(), now));
@@ -240,7 +243,7 @@ public final class RemovedServices implements Runnable {
     @GuardedBy("this")
     private boolean mayHaveIdleClients(Duration sinceDrained) throws IOException {
         return sinceDrained.compareTo(configured.haproxy().timeout().client()) < 0
-                && (master == null || !master.look().old().isEmpty());
+                && (master == null || !master.processes().old().isEmpty());
     }
 
     @GuardedBy("this")
@@ -248,7 +251,7 @@ public final class RemovedServices implements Runnable {
         ControllerConfig config = extended(removed);
         served = config.services();
         drainingSince.keySet().retainAll(keys(removed));
-        changed.accept(config);
+        onChange.accept(config);
         try {
             StoredServices.write(file, served);
         } catch (IOException e) {

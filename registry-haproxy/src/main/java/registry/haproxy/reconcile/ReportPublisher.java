@@ -27,18 +27,18 @@ import registry.haproxy.config.LogSanitizer;
  */
 public final class ReportPublisher implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(ReportPublisher.class);
-    private static final Duration LOOK = Duration.ofSeconds(1);
-    private static final Duration AFTER_FAILURE = Duration.ofSeconds(2);
-    private static final Duration PATIENCE = Duration.ofSeconds(3);
-    private static final byte[] SESSION =
+    private static final Duration PUBLISH_INTERVAL = Duration.ofSeconds(1);
+    private static final Duration RETRY_DELAY = Duration.ofSeconds(2);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(3);
+    private static final byte[] SESSION_REQUEST =
             """
             {"Name":"registry-haproxy","TTL":"10s","Behavior":"release","LockDelay":"0s"}\
             """
                     .getBytes(StandardCharsets.UTF_8);
-    private static final long RENEW_NANOS = Duration.ofSeconds(6).toNanos();
+    private static final long RENEW_INTERVAL_NANOS = Duration.ofSeconds(6).toNanos();
 
     /** How often an unchanged report is written again to refresh its timestamp. */
-    private static final long REPEAT_NANOS = Duration.ofMinutes(1).toNanos();
+    private static final long REFRESH_INTERVAL_NANOS = Duration.ofMinutes(1).toNanos();
 
     private static final int MAX_SERVICES = 500;
     private static final int MAX_DIFFERENCES = 20;
@@ -81,7 +81,7 @@ public final class ReportPublisher implements Runnable {
     public void run() {
         try {
             while (true) {
-                Thread.sleep(publish() ? LOOK : AFTER_FAILURE);
+                Thread.sleep(publish() ? PUBLISH_INTERVAL : RETRY_DELAY);
             }
         } catch (InterruptedException e) {
             // The controller is stopping.
@@ -89,18 +89,18 @@ public final class ReportPublisher implements Runnable {
     }
 
     private boolean publish() throws InterruptedException {
-        String why = "no agents are configured";
+        String error = "no agents are configured";
         for (RegistryClient agent : agents.get()) {
             try {
                 publish(agent);
                 failing = false;
                 return true;
             } catch (IOException | UncheckedIOException e) {
-                why = agent.agent() + ": " + e.getMessage();
+                error = agent.agent() + ": " + e.getMessage();
             }
         }
         if (!failing) {
-            LOG.warn("failed to publish status report: error=\"{}\"", LogSanitizer.of(why));
+            LOG.warn("failed to publish status report: error=\"{}\"", LogSanitizer.of(error));
             failing = true;
         }
         return false;
@@ -108,38 +108,42 @@ public final class ReportPublisher implements Runnable {
 
     private void publish(RegistryClient agent) throws IOException, InterruptedException {
         if (session.isEmpty()) {
-            session = Json.tree(put(agent, "/v1/session/create", SESSION)).path("ID").asText();
+            session =
+                    Json.tree(put(agent, "/v1/session/create", SESSION_REQUEST))
+                            .path("ID")
+                            .asText();
             if (node.isEmpty()) {
-                byte[] info = agent.get("/v1/session/info/" + session, PATIENCE).body();
+                byte[] info = agent.get("/v1/session/info/" + session, REQUEST_TIMEOUT).body();
                 node = Json.tree(info).path(0).path("Node").asText();
             }
             renewedAt = System.nanoTime();
             published = Json.mapper().createObjectNode();
-        } else if (System.nanoTime() - renewedAt > RENEW_NANOS) {
+        } else if (System.nanoTime() - renewedAt > RENEW_INTERVAL_NANOS) {
             put(agent, "/v1/session/renew/" + session, new byte[0]);
             renewedAt = System.nanoTime();
-            if (!Arrays.equals(agent.get(key() + "?raw", PATIENCE).body(), written)) {
+            if (!Arrays.equals(agent.get(key() + "?raw", REQUEST_TIMEOUT).body(), written)) {
                 published =
                         Json.mapper()
                                 .createObjectNode(); // Publish again, because a snapshot restore
-                                                     // may have brought back an older report.
+                // may have brought back an older report.
             }
         }
-        ObjectNode now = boundedReport().put("node", node);
-        if (now.equals(published) && System.nanoTime() - publishedAt < REPEAT_NANOS) {
+        ObjectNode current = boundedReport().put("node", node);
+        if (current.equals(published) && System.nanoTime() - publishedAt < REFRESH_INTERVAL_NANOS) {
             return;
         }
-        written = Json.write(now.deepCopy().put("reportedAt", Instant.now().toString()));
+        written = Json.write(current.deepCopy().put("reportedAt", Instant.now().toString()));
         String acquire = key() + "?acquire=" + session;
-        String taken = new String(put(agent, acquire, written), StandardCharsets.UTF_8);
-        if (!taken.strip().equals("true")) {
+        String acquired = new String(put(agent, acquire, written), StandardCharsets.UTF_8);
+        if (!acquired.strip().equals("true")) {
             // The session belongs to a previous controller that was killed.
-            JsonNode holder = Json.tree(agent.get(key(), PATIENCE).body()).path(0).path("Session");
+            JsonNode holder =
+                    Json.tree(agent.get(key(), REQUEST_TIMEOUT).body()).path(0).path("Session");
             put(agent, "/v1/session/destroy/" + holder.asText(), new byte[0]);
             throw new IOException(
                     "the key was locked by another session, which has now been destroyed");
         }
-        published = now;
+        published = current;
         publishedAt = System.nanoTime();
     }
 
@@ -162,23 +166,23 @@ public final class ReportPublisher implements Runnable {
         ObjectNode bounded = report.deepCopy();
         bounded.remove("errors");
         ArrayNode services = bounded.withArray("services");
-        bounded.put("omittedServices", cut(services, MAX_SERVICES));
+        bounded.put("omittedServices", truncate(services, MAX_SERVICES));
         for (JsonNode service : services) {
-            int more = cut((ArrayNode) service.get("differences"), MAX_DIFFERENCES);
+            int omitted = truncate((ArrayNode) service.get("differences"), MAX_DIFFERENCES);
             ((ObjectNode) service)
-                    .put("omittedDifferences", more)
+                    .put("omittedDifferences", omitted)
                     .remove(List.of("lastResponseAt", "servers"));
         }
         return bounded;
     }
 
     /** Truncates the list, and returns the number of elements removed. */
-    private static int cut(ArrayNode list, int most) {
-        int more = Math.max(0, list.size() - most);
-        for (int left = 0; left < more; left++) {
-            list.remove(most);
+    private static int truncate(ArrayNode list, int maxSize) {
+        int omitted = Math.max(0, list.size() - maxSize);
+        for (int i = 0; i < omitted; i++) {
+            list.remove(maxSize);
         }
-        return more;
+        return omitted;
     }
 
     /**
@@ -191,12 +195,12 @@ public final class ReportPublisher implements Runnable {
 
     private byte[] put(RegistryClient agent, String path, byte[] body)
             throws IOException, InterruptedException {
-        RegistryClient.Answer answer = agent.put(path, body, PATIENCE);
-        if (!answer.isOk()) {
-            session = answer.status() == 404 ? "" : session;
-            throw new IOException("status " + answer.status() + ": " + answer.text().strip());
+        RegistryClient.Answer response = agent.put(path, body, REQUEST_TIMEOUT);
+        if (!response.isOk()) {
+            session = response.status() == 404 ? "" : session;
+            throw new IOException("status " + response.status() + ": " + response.text().strip());
         }
-        return answer.body();
+        return response.body();
     }
 
     /**
@@ -206,12 +210,12 @@ public final class ReportPublisher implements Runnable {
      * @param graceful whether the controller is stopping on request, in which case the report is
      *     deleted so that it does not raise an alert
      */
-    public void withdraw(boolean wanted) {
+    public void withdraw(boolean graceful) {
         if (!session.isEmpty()) {
             try {
                 RegistryClient agent = agents.get().getFirst();
-                if (wanted) {
-                    agent.send("DELETE", key(), new byte[0], PATIENCE);
+                if (graceful) {
+                    agent.send("DELETE", key(), new byte[0], REQUEST_TIMEOUT);
                 }
                 put(agent, "/v1/session/destroy/" + session, new byte[0]);
             } catch (IOException e) {

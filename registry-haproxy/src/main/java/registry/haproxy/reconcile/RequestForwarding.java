@@ -88,7 +88,8 @@ final class RequestForwarding {
                 sections.stream().filter(RequestForwarding::appliesTo).toList();
         headerOptions =
                 HEADER_OPTIONS.stream()
-                        .filter(option -> forwarding.stream().anyMatch(one -> one.has(option)))
+                        .filter(option ->
+                                forwarding.stream().anyMatch(section -> section.has(option)))
                         .toList();
         frontends = forwarding.stream().flatMap(this::frontends).distinct().toList();
         BackendSection all = BackendSection.of(configText);
@@ -136,7 +137,7 @@ final class RequestForwarding {
     private static int indexOf(List<String> lines, String regex) {
         Predicate<String> matches = Pattern.compile("^\\s*(" + regex + ")(\\s|$)").asPredicate();
         return IntStream.range(0, lines.size())
-                .filter(at -> matches.test(lines.get(at)))
+                .filter(i -> matches.test(lines.get(i)))
                 .findFirst()
                 .orElse(-1);
     }
@@ -217,7 +218,7 @@ final class RequestForwarding {
         for (Frontend frontend : frontends(section).toList()) {
             String server = frontend.isIpv6() ? "present-worker6" : "present-worker";
             String family = frontend.isIpv6() ? " { src -m sub : }" : "";
-            int id = SlotLayout.MOST + (frontend.isIpv6() ? 3 : 2);
+            int id = SlotLayout.MAX_SLOTS + (frontend.isIpv6() ? 3 : 2);
             lines.add("use-server " + server + " if " + MUST_FORWARD + family);
             lines.add("server " + server + " " + address.apply(frontend.name()) + options + id);
         }

@@ -25,7 +25,7 @@ import registry.haproxy.runtime.SlotChange;
  * @param files the entries of each map file, with keys as described in {@link Route#keys}
  */
 public record RouteMaps(Map<Path, Map<String, String>> files) {
-    private static final Pattern NOTHING = Pattern.compile("");
+    private static final Pattern EMPTY_REPLY = Pattern.compile("");
 
     public static RouteMaps of(ControllerConfig config) {
         Map<Path, Map<String, String>> files = new LinkedHashMap<>();
@@ -71,9 +71,9 @@ public record RouteMaps(Map<Path, Map<String, String>> files) {
             Map<String, String> actual = entries(reply);
             file.getValue()
                     .forEach((key, backend) -> {
-                        String now = actual.remove(key);
-                        if (!backend.equals(now) && backends.contains(backend)) {
-                            String verb = now == null ? "add" : "set";
+                        String current = actual.remove(key);
+                        if (!backend.equals(current) && backends.contains(backend)) {
+                            String verb = current == null ? "add" : "set";
                             changes.add(change(verb, file.getKey(), key + " " + backend));
                         }
                     });
@@ -97,6 +97,6 @@ public record RouteMaps(Map<Path, Map<String, String>> files) {
     private static SlotChange change(String verb, Path file, String entry) {
         return new SlotChange(
                 "changed route: action=%s entry=\"%s\"".formatted(verb, entry),
-                List.of(new SlotChange.Command(verb + " map " + file + " " + entry, NOTHING)));
+                List.of(new SlotChange.Command(verb + " map " + file + " " + entry, EMPTY_REPLY)));
     }
 }

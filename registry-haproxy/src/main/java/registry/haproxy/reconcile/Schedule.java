@@ -10,18 +10,18 @@ import java.util.function.LongSupplier;
  * persistent error justifies a reload. Confined to the reconciler thread.
  */
 final class Schedule {
-    static final Duration FULL = Duration.ofSeconds(1);
+    static final Duration FULL_PASS_INTERVAL = Duration.ofSeconds(1);
 
     /**
      * The interval between polls of the servers, and the delay of the next full pass after a
      * change.
      */
-    static final Duration SERVERS = Duration.ofMillis(250);
+    static final Duration SERVER_POLL_INTERVAL = Duration.ofMillis(250);
 
     /** The delay between passes while a start, a reload or a multi-step change is in progress. */
-    static final Duration RETRY = Duration.ofMillis(100);
+    static final Duration RETRY_DELAY = Duration.ofMillis(100);
 
-    private static final Duration LONGEST = Duration.ofSeconds(3);
+    private static final Duration MAX_POLL_INTERVAL = Duration.ofSeconds(3);
 
     /**
      * The interval between checks for a change while idle. The first failed health check of a
@@ -32,51 +32,51 @@ final class Schedule {
 
     private static final Duration IDLE_DELAY = Duration.ofSeconds(3);
     private static final Duration MAX_COMPARISON_INTERVAL = Duration.ofSeconds(30);
-    private static final Duration CERTIFICATES = Duration.ofMinutes(1);
-    private static final Duration FIRST_ANSWERS = Duration.ofSeconds(3);
-    private static final Duration NEWER_ANSWERS = Duration.ofSeconds(1);
-    private static final Duration GONE = Duration.ofSeconds(2);
+    private static final Duration CERTIFICATE_CHECK_INTERVAL = Duration.ofMinutes(1);
+    private static final Duration FIRST_RESPONSE_TIMEOUT = Duration.ofSeconds(3);
+    private static final Duration CACHE_REFRESH_TIMEOUT = Duration.ofSeconds(1);
+    private static final Duration HAPROXY_DOWN_TIMEOUT = Duration.ofSeconds(2);
 
     /**
      * How long an error must persist before it causes a reload. Most errors resolve themselves
      * sooner.
      */
-    private static final Duration REFUSED = Duration.ofSeconds(3);
+    private static final Duration ERROR_RELOAD_DELAY = Duration.ofSeconds(3);
 
-    private static final Duration REFUSED_STILL = Duration.ofMinutes(10);
+    private static final Duration ERROR_RELOAD_INTERVAL = Duration.ofMinutes(10);
 
     private final LongSupplier nanoTime;
-    private final Map<String, Long> reloads = new HashMap<>();
+    private final Map<String, Long> reloadDueAt = new HashMap<>();
     private long nextFull;
     private long nextServers;
     private long nextProbe;
     private long nextCertificates;
-    private long inputAt;
-    private long answeredAt;
-    private long lookTook;
+    private long configChangedAt;
+    private long haproxyRespondedAt;
+    private long lastPollNanos;
     private long activeAt;
     private long comparedAt;
 
     Schedule(LongSupplier nanoTime) {
         this.nanoTime = nanoTime;
-        lookAfter(Duration.ZERO);
-        replaced();
-        answered();
+        scheduleAll(Duration.ZERO);
+        recordConfigChange();
+        recordHaproxyResponse();
     }
 
     private boolean isPast(long time) {
         return nanoTime.getAsLong() - time >= 0;
     }
 
-    private long after(Duration pause) {
-        return nanoTime.getAsLong() + pause.toNanos();
+    private long after(Duration delay) {
+        return nanoTime.getAsLong() + delay.toNanos();
     }
 
     /** Returns the time until the next pass is due, or 0 if it is overdue. */
-    long pause() {
+    long nanosUntilNextPass() {
         long now = nanoTime.getAsLong();
-        long untilLook = Math.min(nextFull - now, nextServers - now);
-        return Math.max(0, Math.min(untilLook, nextProbe - now));
+        long untilPoll = Math.min(nextFull - now, nextServers - now);
+        return Math.max(0, Math.min(untilPoll, nextProbe - now));
     }
 
     boolean isFullDue() {
@@ -87,35 +87,35 @@ final class Schedule {
         return isPast(nextServers);
     }
 
-    void lookAfter(Duration pause) {
-        nextFull = after(pause);
+    void scheduleAll(Duration delay) {
+        nextFull = after(delay);
         nextServers = nextFull;
         nextProbe = nextFull;
     }
 
     /** Schedules a pass that only checks whether a reload has replaced the worker. */
-    void probeAfter(Duration pause) {
-        nextProbe = after(pause);
+    void scheduleProbe(Duration delay) {
+        nextProbe = after(delay);
     }
 
-    void lookAtServersAfter(Duration pause) {
-        nextServers = after(gentle(pause));
+    void scheduleServerPoll(Duration delay) {
+        nextServers = after(throttle(delay));
     }
 
-    void lookAtAllAfter(Duration pause) {
-        nextFull = after(gentle(pause));
+    void scheduleFullPass(Duration delay) {
+        nextFull = after(throttle(delay));
     }
 
     /** Records that something has changed, or will change when a timer expires. */
-    void noteActivity() {
+    void recordActivity() {
         if (isIdle()) {
-            nextFull = after(SERVERS);
+            nextFull = after(SERVER_POLL_INTERVAL);
         }
         activeAt = nanoTime.getAsLong();
     }
 
     /** Records that all servers were compared with the desired state. */
-    void noteComparison() {
+    void recordComparison() {
         comparedAt = nanoTime.getAsLong();
     }
 
@@ -129,45 +129,45 @@ final class Schedule {
     }
 
     /** Schedules the next full pass after one that had nothing to do. */
-    void lookAtAllLater() {
-        lookAtAllAfter(isIdle() ? LONGEST : FULL);
+    void scheduleRegularFullPass() {
+        scheduleFullPass(isIdle() ? MAX_POLL_INTERVAL : FULL_PASS_INTERVAL);
     }
 
-    void lookAtAllSoon() {
-        nextFull = after(RETRY);
+    void scheduleFullPassSoon() {
+        nextFull = after(RETRY_DELAY);
     }
 
     /**
      * Extends a delay so that polling takes at most 2% of the time, up to {@link
      * #MAX_POLL_INTERVAL}. HAProxy needs tens of milliseconds to list thousands of servers.
      */
-    private Duration gentle(Duration pause) {
-        long nanos = Math.min(lookTook * 50, LONGEST.toNanos());
-        return Duration.ofNanos(Math.max(pause.toNanos(), nanos));
+    private Duration throttle(Duration delay) {
+        long nanos = Math.min(lastPollNanos * 50, MAX_POLL_INTERVAL.toNanos());
+        return Duration.ofNanos(Math.max(delay.toNanos(), nanos));
     }
 
     /** Records how long the last poll took, in nanoseconds. */
-    void looked(long nanos) {
-        lookTook = nanos;
+    void recordPollTime(long nanos) {
+        lastPollNanos = nanos;
     }
 
-    void lookedLonger(long nanos) {
-        lookTook += nanos;
+    void addPollTime(long nanos) {
+        lastPollNanos += nanos;
     }
 
     /** Returns whether a certificate check is due, and if so, schedules the next one. */
-    boolean takeCertificates() {
+    boolean tryStartCertificateCheck() {
         boolean due = isPast(nextCertificates);
-        nextCertificates = due ? after(CERTIFICATES) : nextCertificates;
+        nextCertificates = due ? after(CERTIFICATE_CHECK_INTERVAL) : nextCertificates;
         return due;
     }
 
     /** Records a configuration change, which makes a full pass due immediately. */
-    void replaced() {
-        inputAt = nanoTime.getAsLong();
-        activeAt = inputAt;
-        nextFull = inputAt;
-        nextCertificates = inputAt;
+    void recordConfigChange() {
+        configChangedAt = nanoTime.getAsLong();
+        activeAt = configChangedAt;
+        nextFull = configChangedAt;
+        nextCertificates = configChangedAt;
     }
 
     /**
@@ -176,31 +176,33 @@ final class Schedule {
      * @param isKnown whether the instances are cached, in which case the timeout is shorter
      */
     boolean hasWaitedForRegistry(boolean isKnown) {
-        return isPast(inputAt + (isKnown ? NEWER_ANSWERS : FIRST_ANSWERS).toNanos());
+        return isPast(
+                configChangedAt
+                        + (isKnown ? CACHE_REFRESH_TIMEOUT : FIRST_RESPONSE_TIMEOUT).toNanos());
     }
 
     /** Records that HAProxy has responded or is just starting. */
-    void answered() {
-        answeredAt = nanoTime.getAsLong();
+    void recordHaproxyResponse() {
+        haproxyRespondedAt = nanoTime.getAsLong();
     }
 
-    boolean isHaproxyGone() {
-        return isPast(answeredAt + GONE.toNanos());
+    boolean isHaproxyDown() {
+        return isPast(haproxyRespondedAt + HAPROXY_DOWN_TIMEOUT.toNanos());
     }
 
     /**
      * Records an error, and returns whether it has persisted long enough to justify a reload. For
      * the same error, returns true at most once every {@link #ERROR_RELOAD_INTERVAL}.
      */
-    boolean takeReload(String refusal) {
-        boolean due = isPast(reloads.computeIfAbsent(refusal, _ -> after(REFUSED)));
+    boolean tryStartReload(String error) {
+        boolean due = isPast(reloadDueAt.computeIfAbsent(error, _ -> after(ERROR_RELOAD_DELAY)));
         if (due) {
-            reloads.put(refusal, after(REFUSED_STILL));
+            reloadDueAt.put(error, after(ERROR_RELOAD_INTERVAL));
         }
         return due;
     }
 
-    void nothingRefused() {
-        reloads.clear();
+    void clearErrors() {
+        reloadDueAt.clear();
     }
 }

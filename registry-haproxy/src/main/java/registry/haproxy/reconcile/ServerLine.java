@@ -15,14 +15,14 @@ final class ServerLine {
      * Returns a {@code server} line without the shared options. An empty {@code instance} produces
      * a disabled placeholder.
      */
-    static String of(String name, int id, Optional<DesiredServer> member) {
+    static String of(String name, int id, Optional<DesiredServer> instance) {
         String server = "server " + name + " ";
-        if (member.isEmpty()) {
+        if (instance.isEmpty()) {
             return server + Endpoint.UNUSED + " id " + id + " disabled";
         }
         // A server line has no drain option, but a server with weight 0 also gets no new requests.
-        int weight = member.get().draining() ? 0 : member.get().weight();
-        return server + member.get().endpoint() + " id " + id + " weight " + weight;
+        int weight = instance.get().draining() ? 0 : instance.get().weight();
+        return server + instance.get().endpoint() + " id " + id + " weight " + weight;
     }
 
     /**
@@ -30,12 +30,14 @@ final class ServerLine {
      * server_options}, each preceded by a space.
      */
     static String options(ServiceConfig service) {
-        String more = service.serverOptions().isEmpty() ? "" : " " + service.serverOptions();
+        String userOptions = service.serverOptions().isEmpty() ? "" : " " + service.serverOptions();
         // If there is a backup, mark a server as down at its first connection error, so that
         // failover does not wait for health checks.
-        boolean watched = service.standby() != null && service.check().type() != CheckType.NONE;
-        String observe = watched ? " observe layer4 error-limit 1 on-error mark-down" : "";
-        return observe + tls(service) + more;
+        boolean usesPassiveChecks =
+                service.standby() != null && service.check().type() != CheckType.NONE;
+        String observe =
+                usesPassiveChecks ? " observe layer4 error-limit 1 on-error mark-down" : "";
+        return observe + tls(service) + userOptions;
     }
 
     private static String tls(ServiceConfig service) {

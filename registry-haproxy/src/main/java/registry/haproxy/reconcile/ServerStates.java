@@ -86,29 +86,30 @@ final class ServerStates {
     }
 
     /** Returns the state file for the configuration that is rendered from the same arguments. */
-    String render(ConfigRenderer renderer, Map<String, List<Optional<DesiredServer>>> places) {
+    String render(ConfigRenderer renderer, Map<String, List<Optional<DesiredServer>>> assignments) {
         var out = new StringBuilder(HEADER);
         for (ServiceConfig service : renderer.config().services()) {
             CheckPolicy check = renderer.check(service);
             Map<Endpoint, Slot> known = known(renderer, service);
-            List<Optional<DesiredServer>> slots = places.getOrDefault(service.key(), List.of());
+            List<Optional<DesiredServer>> slots =
+                    assignments.getOrDefault(service.key(), List.of());
             boolean hasUsableServer =
                     slots.stream()
                             .flatMap(Optional::stream)
-                            .filter(member -> !member.draining())
-                            .map(member -> known.get(member.endpoint()))
+                            .filter(instance -> !instance.draining())
+                            .map(instance -> known.get(instance.endpoint()))
                             .anyMatch(slot -> slot != null && slot.isUp());
             boolean startsDown = check.admission().waitsForCheck(hasUsableServer);
             for (PlacedServer server : PlacedServer.of(service, slots)) {
-                if (server.member().isEmpty()) {
+                if (server.instance().isEmpty()) {
                     continue;
                 }
-                DesiredServer member = server.member().get();
-                Slot slot = known.get(member.endpoint());
+                DesiredServer instance = server.instance().get();
+                Slot slot = known.get(instance.endpoint());
                 // Without a health check, a server that is saved as down would never come back up.
                 if (slot == null ? startsDown : slot.isUp() || check.isChecked()) {
                     appendLine(
-                            out, service.key(), server, member, slot, renderer.forbidsWarnings());
+                            out, service.key(), server, instance, slot, renderer.forbidsWarnings());
                 }
             }
         }
@@ -143,13 +144,13 @@ final class ServerStates {
             StringBuilder out,
             String backend,
             PlacedServer server,
-            DesiredServer member,
+            DesiredServer instance,
             @Nullable Slot slot,
             boolean forbidsWarnings) {
-        int admin = member.draining() ? Slot.FORCED_DRAIN : 0;
-        int weight = member.draining() ? 0 : member.weight();
+        int admin = instance.draining() ? Slot.FORCED_DRAIN : 0;
+        int weight = instance.draining() ? 0 : instance.weight();
         int configuredWeight = weight;
-        if (slot != null && slot.isAgentEnabled() && !member.draining()) {
+        if (slot != null && slot.isAgentEnabled() && !instance.draining()) {
             admin = slot.admin() & (Slot.FORCED_MAINTENANCE | Slot.FORCED_DRAIN);
             weight = slot.weight();
             configuredWeight = ConfigRenderer.AGENT_WEIGHT;
@@ -168,7 +169,7 @@ final class ServerStates {
             backend,
             server.id(),
             server.name(),
-            member.endpoint().addressText(),
+            instance.endpoint().addressText(),
             state,
             admin,
             weight,
@@ -181,7 +182,7 @@ final class ServerStates {
             CHECK_CONFIGURED_AND_ENABLED,
             slot == null ? 0 : slot.savedAgentState(),
             "0 1 -",
-            member.endpoint().port()
+            instance.endpoint().port()
         };
         for (Object field : fields) {
             out.append(field).append(' ');

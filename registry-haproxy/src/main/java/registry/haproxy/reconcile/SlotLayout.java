@@ -19,10 +19,10 @@ import registry.haproxy.runtime.Slot;
  * configuration file. Confined to the reconciler thread.
  */
 public final class SlotLayout {
-    private static final int LEAST = 8;
+    private static final int MIN_SLOTS = 8;
 
     /** The maximum number of servers in a backend. */
-    static final int MOST = 4096;
+    static final int MAX_SLOTS = 4096;
 
     private final DesiredState desired;
     private final Map<String, Integer> counts = new HashMap<>();
@@ -48,13 +48,13 @@ public final class SlotLayout {
      * Increases the number of slots, unless an earlier increase has not been loaded yet. Returns
      * false if the backend is already at the maximum.
      */
-    boolean grow(ServiceConfig service, int present) {
-        if (present >= MOST) {
+    boolean grow(ServiceConfig service, int current) {
+        if (current >= MAX_SLOTS) {
             return false;
         }
-        if (present >= count(service)) {
-            int count = Math.max(present * 2, members(service) * 2);
-            counts.put(service.key(), Math.min(MOST, count));
+        if (current >= count(service)) {
+            int count = Math.max(current * 2, instanceCount(service) * 2);
+            counts.put(service.key(), Math.min(MAX_SLOTS, count));
         }
         return true;
     }
@@ -68,18 +68,19 @@ public final class SlotLayout {
         if (known != null) {
             return Math.max(known, service.slots());
         }
-        int members = members(service);
-        int least = service.slots() > 0 ? service.slots() : Math.max(LEAST, members * 2);
-        int count = Math.min(MOST, Math.max(least, members));
+        int instanceCount = instanceCount(service);
+        int minimum =
+                service.slots() > 0 ? service.slots() : Math.max(MIN_SLOTS, instanceCount * 2);
+        int count = Math.min(MAX_SLOTS, Math.max(minimum, instanceCount));
         // Do not store a count that was chosen while no instances were known.
-        if (members > 0) {
+        if (instanceCount > 0) {
             counts.put(service.key(), count);
         }
         return count;
     }
 
-    private int members(ServiceConfig service) {
-        return desired.members(service).map(List::size).orElse(0);
+    private int instanceCount(ServiceConfig service) {
+        return desired.instances(service).map(List::size).orElse(0);
     }
 
     public Map<String, Integer> counts(List<ServiceConfig> services) {
@@ -94,52 +95,56 @@ public final class SlotLayout {
      * Assigns the instances of each service to slots. An instance that is in service keeps the slot
      * that it has in the running HAProxy, and the others get free slots.
      */
-    public Map<String, List<Optional<DesiredServer>>> places(
+    public Map<String, List<Optional<DesiredServer>>> assign(
             List<ServiceConfig> services, Map<String, List<Slot>> actual) {
         Map<String, List<Optional<DesiredServer>>> all = new LinkedHashMap<>();
         services.forEach(service ->
                 all.put(
                         service.key(),
-                        places(service, actual.getOrDefault(service.key(), List.of()))));
+                        assign(service, actual.getOrDefault(service.key(), List.of()))));
         return all;
     }
 
-    private List<Optional<DesiredServer>> places(ServiceConfig service, List<Slot> slots) {
-        Optional<List<DesiredServer>> members = desired.members(service);
+    private List<Optional<DesiredServer>> assign(ServiceConfig service, List<Slot> slots) {
+        Optional<List<DesiredServer>> instances = desired.instances(service);
         if (service.dynamic()) {
-            Stream<DesiredServer> present =
-                    slots.stream().filter(Slot::isInService).map(Slot::asMember);
-            return members.map(List::stream).orElse(present).map(Optional::of).toList();
+            Stream<DesiredServer> current =
+                    slots.stream().filter(Slot::isInService).map(Slot::toDesiredServer);
+            return instances.map(List::stream).orElse(current).map(Optional::of).toList();
         }
         int count = count(service);
-        List<Optional<DesiredServer>> places =
+        List<Optional<DesiredServer>> assignments =
                 new ArrayList<>(Collections.nCopies(count, Optional.empty()));
-        Map<Endpoint, DesiredServer> left = new LinkedHashMap<>();
-        members.orElse(List.of()).forEach(member -> left.put(member.endpoint(), member));
+        Map<Endpoint, DesiredServer> unassigned = new LinkedHashMap<>();
+        instances
+                .orElse(List.of())
+                .forEach(instance -> unassigned.put(instance.endpoint(), instance));
         for (Slot slot : slots) {
-            int at = slot.id() - 1;
-            if (at >= count || !slot.isInService() || slot.isUnused()) {
+            int index = slot.id() - 1;
+            if (index >= count || !slot.isInService() || slot.isUnused()) {
                 continue;
             }
             // If the service's instances are not known yet, keep the server as HAProxy has it.
-            DesiredServer member =
-                    members.isPresent() ? left.remove(slot.endpoint()) : slot.asMember();
-            places.set(at, Optional.ofNullable(member));
+            DesiredServer instance =
+                    instances.isPresent()
+                            ? unassigned.remove(slot.endpoint())
+                            : slot.toDesiredServer();
+            assignments.set(index, Optional.ofNullable(instance));
         }
         if (service.singleWriter() && !slots.isEmpty()) {
             // A reload must not put a new writer into service before WriterHandover does.
-            left.clear();
+            unassigned.clear();
         }
-        int at = 0;
-        for (DesiredServer member : left.values()) {
-            while (at < count && places.get(at).isPresent()) {
-                at++;
+        int index = 0;
+        for (DesiredServer instance : unassigned.values()) {
+            while (index < count && assignments.get(index).isPresent()) {
+                index++;
             }
-            if (at == count) {
+            if (index == count) {
                 break;
             }
-            places.set(at, Optional.of(member));
+            assignments.set(index, Optional.of(instance));
         }
-        return List.copyOf(places);
+        return List.copyOf(assignments);
     }
 }

@@ -36,9 +36,9 @@ import registry.haproxy.runtime.Statistics;
  */
 public record SlotPlan(
         ServiceConfig service,
-        List<SlotChange> outs,
-        List<SlotChange> ins,
-        List<SlotChange> frees,
+        List<SlotChange> removals,
+        List<SlotChange> additions,
+        List<SlotChange> cleanups,
         List<DesiredServer> unplaced) {
     // A slot keeps its address for this long, so that restoring a flapping instance takes one
     // command instead of four.
@@ -68,15 +68,15 @@ public record SlotPlan(
                             .filter(slot -> slot.isInService() && slot.isUp())
                             .map(Slot::endpoint)
                             .collect(Collectors.toSet());
-            Optional<List<DesiredServer>> members = desired.members(service, up::contains);
-            if (members.isEmpty()) {
+            Optional<List<DesiredServer>> instances = desired.instances(service, up::contains);
+            if (instances.isEmpty()) {
                 continue;
             }
             String options = service.dynamic() ? renderer.addedOptions(service) : "";
             Set<Endpoint> expired = desired.expired(service);
             Admission admission = renderer.check(service).admission();
             if (!renderer.canReuseSlots(service)) {
-                slots = withoutRetired(slots, members.get(), isConnected);
+                slots = withoutRetired(slots, instances.get(), isConnected);
             }
             SlotPlan plan =
                     of(
@@ -84,12 +84,12 @@ public record SlotPlan(
                             options,
                             canDelete,
                             admission,
-                            members.get(),
+                            instances.get(),
                             expired,
                             slots,
                             isConnected);
             if (service.dynamic() && renderer.omitsDynamicCookie(service)) {
-                plan.ins.replaceAll(change -> change.withDynamicCookie(service.key()));
+                plan.additions.replaceAll(change -> change.withDynamicCookie(service.key()));
             }
             plans.add(plan);
         }
@@ -98,20 +98,23 @@ public record SlotPlan(
 
     /** Omits the slots that have finished draining, so that they keep their address. */
     private static List<Slot> withoutRetired(
-            List<Slot> slots, List<DesiredServer> members, Predicate<Slot> isConnected) {
-        Set<Endpoint> wanted =
-                members.stream().map(DesiredServer::endpoint).collect(Collectors.toSet());
+            List<Slot> slots, List<DesiredServer> instances, Predicate<Slot> isConnected) {
+        Set<Endpoint> desiredEndpoints =
+                instances.stream().map(DesiredServer::endpoint).collect(Collectors.toSet());
         return slots.stream()
                 .filter(slot ->
                         slot.isInService()
                                 || slot.isUnused()
-                                || wanted.contains(slot.endpoint())
+                                || desiredEndpoints.contains(slot.endpoint())
                                 || isConnected.test(slot))
                 .toList();
     }
 
-    boolean isDone() {
-        return outs.isEmpty() && ins.isEmpty() && frees.isEmpty() && unplaced.isEmpty();
+    boolean isEmpty() {
+        return removals.isEmpty()
+                && additions.isEmpty()
+                && cleanups.isEmpty()
+                && unplaced.isEmpty();
     }
 
     /**
@@ -119,7 +122,7 @@ public record SlotPlan(
      * next pass.
      */
     boolean isMakingRoom() {
-        return !unplaced.isEmpty() && !outs.isEmpty();
+        return !unplaced.isEmpty() && !removals.isEmpty();
     }
 
     /**
@@ -128,7 +131,7 @@ public record SlotPlan(
      */
     public static List<SlotChange> changes(List<SlotPlan> plans) {
         return Stream.<Function<SlotPlan, List<SlotChange>>>of(
-                        SlotPlan::outs, SlotPlan::ins, SlotPlan::frees)
+                        SlotPlan::removals, SlotPlan::additions, SlotPlan::cleanups)
                 .flatMap(part -> plans.stream().map(part).flatMap(List::stream))
                 .toList();
     }
@@ -149,13 +152,13 @@ public record SlotPlan(
             String options,
             boolean canDelete,
             Admission admission,
-            List<DesiredServer> members,
+            List<DesiredServer> instances,
             Set<Endpoint> expired,
             List<Slot> slots,
             Predicate<Slot> isConnected) {
-        Map<Endpoint, DesiredServer> wanted = new LinkedHashMap<>();
-        members.forEach(member -> wanted.put(member.endpoint(), member));
-        Map<Endpoint, Slot> homes = homes(slots, wanted.keySet());
+        Map<Endpoint, DesiredServer> desiredByEndpoint = new LinkedHashMap<>();
+        instances.forEach(instance -> desiredByEndpoint.put(instance.endpoint(), instance));
+        Map<Endpoint, Slot> existingSlots = existingSlots(slots, desiredByEndpoint.keySet());
         var plan =
                 new SlotPlan(
                         service,
@@ -163,33 +166,34 @@ public record SlotPlan(
                         new ArrayList<>(),
                         new ArrayList<>(),
                         new ArrayList<>());
-        boolean hasUsableServer = slots.stream().anyMatch(slot -> stays(slot, wanted));
+        boolean hasUsableServer =
+                slots.stream().anyMatch(slot -> remainsUsable(slot, desiredByEndpoint));
         boolean waitsForCheck = admission.waitsForCheck(hasUsableServer);
         boolean skipsCheck = admission == Admission.AFTER_CHECK_UNLESS_ALONE && !hasUsableServer;
         List<Slot> idle = new ArrayList<>();
         for (Slot slot : slots) {
-            DesiredServer member = wanted.get(slot.endpoint());
-            if (member != null && slot.equals(homes.get(slot.endpoint()))) {
-                SlotChange change = SlotChange.serve(service.key(), slot, member, waitsForCheck);
-                boolean isOut = slot.isInService() && !member.takesRequests();
+            DesiredServer instance = desiredByEndpoint.get(slot.endpoint());
+            if (instance != null && slot.equals(existingSlots.get(slot.endpoint()))) {
+                SlotChange change = SlotChange.serve(service.key(), slot, instance, waitsForCheck);
+                boolean isRemoval = slot.isInService() && !instance.takesRequests();
                 if (!change.commands().isEmpty()) {
-                    (isOut ? plan.outs : plan.ins).add(change);
+                    (isRemoval ? plan.removals : plan.additions).add(change);
                 }
-                if (skipsCheck && slot.isAwaitingCheck() && !member.draining()) {
-                    plan.ins.add(SlotChange.markUp(service.key(), slot));
+                if (skipsCheck && slot.isAwaitingCheck() && !instance.draining()) {
+                    plan.additions.add(SlotChange.markUp(service.key(), slot));
                 }
             } else if (slot.isInService()) {
-                plan.outs.add(SlotChange.out(service.key(), slot));
+                plan.removals.add(SlotChange.disable(service.key(), slot));
                 if (service.singleWriter()) {
-                    plan.outs.add(SlotChange.shutdown(service.key(), slot));
+                    plan.removals.add(SlotChange.shutdown(service.key(), slot));
                 }
             } else if (slot.isUnused() || !isConnected.test(slot)) {
                 idle.add(slot);
             } else if (service.singleWriter()) {
-                plan.outs.add(SlotChange.shutdown(service.key(), slot));
+                plan.removals.add(SlotChange.shutdown(service.key(), slot));
             } else if (slot.sinceChange() > Math.max(LINGER_SECONDS, service.drain().toSeconds())
                     || expired.contains(slot.endpoint())) {
-                plan.frees.add(SlotChange.shutdown(service.key(), slot));
+                plan.cleanups.add(SlotChange.shutdown(service.key(), slot));
             }
         }
         // Prefer unused slots, and then those that have been idle longest, whose instances are
@@ -202,19 +206,21 @@ public record SlotPlan(
         Queue<Slot> free = new ArrayDeque<>(idle);
         Set<String> names = new HashSet<>();
         slots.forEach(slot -> names.add(slot.name()));
-        int id = slots.stream().mapToInt(Slot::id).reduce(Slot.ADDED, Math::max);
-        for (DesiredServer member : wanted.values()) {
-            if (homes.containsKey(member.endpoint())) {
+        int id = slots.stream().mapToInt(Slot::id).reduce(Slot.DYNAMIC_ID_BASE, Math::max);
+        for (DesiredServer instance : desiredByEndpoint.values()) {
+            if (existingSlots.containsKey(instance.endpoint())) {
                 continue;
             }
-            if (service.dynamic() ? slots.size() >= SlotLayout.MOST : free.isEmpty()) {
-                plan.unplaced.add(member);
+            if (service.dynamic() ? slots.size() >= SlotLayout.MAX_SLOTS : free.isEmpty()) {
+                plan.unplaced.add(instance);
             } else if (service.dynamic()) {
-                String name = Slot.name(member, names);
-                plan.ins.add(
-                        SlotChange.add(service.key(), name, ++id, member, options, waitsForCheck));
+                String name = Slot.name(instance, names);
+                plan.additions.add(
+                        SlotChange.add(
+                                service.key(), name, ++id, instance, options, waitsForCheck));
             } else {
-                plan.ins.add(SlotChange.serve(service.key(), free.remove(), member, waitsForCheck));
+                plan.additions.add(
+                        SlotChange.serve(service.key(), free.remove(), instance, waitsForCheck));
             }
         }
         free.stream()
@@ -224,44 +230,46 @@ public record SlotPlan(
                         service.dynamic()
                                 ? SlotChange.delete(service.key(), slot)
                                 : SlotChange.free(service.key(), slot))
-                .forEach(plan.frees::add);
-        if (!plan.ins.isEmpty()
+                .forEach(plan.cleanups::add);
+        if (!plan.additions.isEmpty()
                 && !service.singleWriter()
                 && plan.unplaced.isEmpty()
                 && !hasUsableServer) {
             // Remove the old servers only after adding the new ones, so that the backend is never
             // empty.
-            plan.ins.addAll(plan.outs);
-            plan.outs.clear();
+            plan.additions.addAll(plan.removals);
+            plan.removals.clear();
         }
         return plan;
     }
 
-    private static boolean stays(Slot slot, Map<Endpoint, DesiredServer> wanted) {
-        DesiredServer member = wanted.get(slot.endpoint());
+    private static boolean remainsUsable(
+            Slot slot, Map<Endpoint, DesiredServer> desiredByEndpoint) {
+        DesiredServer instance = desiredByEndpoint.get(slot.endpoint());
         return slot.isInService()
                 && slot.isUp()
                 && !slot.isDraining()
                 && slot.weight() > 0
-                && member != null
-                && member.takesRequests();
+                && instance != null
+                && instance.takesRequests();
     }
 
     /**
      * Returns the slot to keep for each desired endpoint that already has one. A slot that is in
      * service is preferred.
      */
-    private static Map<Endpoint, Slot> homes(List<Slot> slots, Set<Endpoint> wanted) {
-        Map<Endpoint, Slot> homes = new HashMap<>();
+    private static Map<Endpoint, Slot> existingSlots(
+            List<Slot> slots, Set<Endpoint> desiredEndpoints) {
+        Map<Endpoint, Slot> existingSlots = new HashMap<>();
         for (Slot slot : slots) {
-            if (wanted.contains(slot.endpoint())) {
-                homes.merge(
+            if (desiredEndpoints.contains(slot.endpoint())) {
+                existingSlots.merge(
                         slot.endpoint(),
                         slot,
                         (first, other) ->
                                 first.isInService() || !other.isInService() ? first : other);
             }
         }
-        return homes;
+        return existingSlots;
     }
 }

@@ -56,33 +56,33 @@ public final class StatusBoard {
      *
      * @param serving whether HAProxy is still serving requests
      */
-    boolean trouble(String what, boolean serving) {
+    boolean recordProblem(String message, boolean serving) {
         state.put("serving", serving).put("errors", state.path("errors").asLong() + 1);
-        boolean news = !what.equals(problem());
-        if (news) {
+        boolean isNew = !message.equals(problem());
+        if (isNew) {
             String now = Instant.now().toString();
-            state.put("problem", what).put("problemSince", now);
-            state.put("lastError", what).put("lastErrorAt", now);
+            state.put("problem", message).put("problemSince", now);
+            state.put("lastError", message).put("lastErrorAt", now);
         }
-        return news;
+        return isNew;
     }
 
     /** Clears the current problem, and returns whether there was one. */
-    boolean fine() {
-        boolean news = problem() != null;
+    boolean clearProblem() {
+        boolean hadProblem = problem() != null;
         state.putNull("problem").putNull("problemSince").put("serving", true);
-        return news;
+        return hadProblem;
     }
 
     /** Counts a change made through the runtime API. */
-    void changed() {
+    void recordChange() {
         state.put("changes", state.path("changes").asLong() + 1);
     }
 
     /** Records the expiration times of the certificates that have expired or will expire soon. */
-    void expiringCertificates(Map<String, Instant> certificates) {
-        ObjectNode ends = state.putObject("expiringCertificates");
-        certificates.forEach((file, end) -> ends.put(file, end.toString()));
+    void setExpiringCertificates(Map<String, Instant> certificates) {
+        ObjectNode expirations = state.putObject("expiringCertificates");
+        certificates.forEach((file, expiresAt) -> expirations.put(file, expiresAt.toString()));
     }
 
     public @Nullable String problem() {
@@ -105,7 +105,7 @@ public final class StatusBoard {
             ControllerConfig config,
             DesiredState desired,
             Map<String, List<Slot>> actual,
-            ErrorRateTracker failed,
+            ErrorRateTracker errorRates,
             Reloader reloader,
             long desiredVersion,
             long loaded,
@@ -127,9 +127,9 @@ public final class StatusBoard {
                 continue;
             }
             List<Slot> slots = actual.getOrDefault(service.key(), List.of());
-            ObjectNode row = of(service, desired.view(service), slots, failed);
+            ObjectNode row = of(service, desired.view(service), slots, errorRates);
             ServiceConfig last = service;
-            while (last.standby() != null && !serves(actual, last.standby())) {
+            while (last.standby() != null && !hasServerUp(actual, last.standby())) {
                 last = Objects.requireNonNull(byKey.get(last.standby()));
             }
             services.add(row.put("backup", row.get("up").asInt() == 0 ? last.backup() : null));
@@ -146,7 +146,7 @@ public final class StatusBoard {
         AtomicFile.write(file, Json.writePretty(latest));
     }
 
-    private static boolean serves(Map<String, List<Slot>> actual, String key) {
+    private static boolean hasServerUp(Map<String, List<Slot>> actual, String key) {
         return actual.getOrDefault(key, List.of()).stream()
                 .anyMatch(slot -> slot.isInService() && slot.isUp());
     }
@@ -161,7 +161,7 @@ public final class StatusBoard {
             ServiceConfig service,
             DesiredState.View view,
             List<Slot> slots,
-            ErrorRateTracker failed) {
+            ErrorRateTracker errorRates) {
         Map<Endpoint, Slot> serving = new HashMap<>();
         slots.stream()
                 .filter(Slot::isInService)
@@ -169,32 +169,40 @@ public final class StatusBoard {
         ObjectNode row = Json.mapper().createObjectNode();
         row.put("key", service.key()).put("service", service.service());
         row.put("datacenter", service.datacenter());
-        row.put("instances", view.members().size()).put("up", 0).put("down", 0).put("drained", 0);
+        row.put("instances", view.instances().size()).put("up", 0).put("down", 0).put("drained", 0);
         row.put("skipped", view.skipped().size()).put("stale", view.stale());
         row.put("lastResponseAt", Objects.toString(view.lastResponseAt(), null))
                 .put("error", view.error());
-        row.put("failedPercent", failed.percent(service.key()));
+        row.put("failedPercent", errorRates.failedPercent(service.key()));
         ArrayNode failingServers = row.putArray("failingServers");
         ArrayNode differences = row.putArray("differences");
         ArrayNode servers = row.putArray("servers");
-        for (DesiredServer server : view.members()) {
+        for (DesiredServer server : view.instances()) {
             Slot slot = serving.remove(server.endpoint());
             if (slot == null) {
                 add(differences, server.name(), server.endpoint(), "missing", "");
                 continue;
             }
-            String is = slot.isUp() ? slot.isDraining() ? "drained" : "up" : "down";
-            row.put(is, row.get(is).intValue() + 1);
-            String who = slot.name() + " " + server.endpoint() + " " + server.name();
-            servers.add(who + " " + is + " weight=" + slot.weight());
-            if (is.equals("down")) {
-                add(differences, server.name(), server.endpoint(), is, slot.checkText());
-            } else if (is.equals("up") && failed.isFailing(service.key(), slot.name())) {
+            String serverState = slot.isUp() ? slot.isDraining() ? "drained" : "up" : "down";
+            row.put(serverState, row.get(serverState).intValue() + 1);
+            String description = slot.name() + " " + server.endpoint() + " " + server.name();
+            servers.add(description + " " + serverState + " weight=" + slot.weight());
+            if (serverState.equals("down")) {
+                add(
+                        differences,
+                        server.name(),
+                        server.endpoint(),
+                        serverState,
+                        slot.checkFailureReason());
+            } else if (serverState.equals("up")
+                    && errorRates.isFailing(service.key(), slot.name())) {
                 failingServers.add(server.name());
             }
         }
         serving.forEach((endpoint, slot) -> add(differences, slot.name(), endpoint, "extra", ""));
-        view.skipped().forEach(one -> add(differences, one.name(), "", "skipped", one.why()));
+        view.skipped()
+                .forEach(skipped ->
+                        add(differences, skipped.name(), "", "skipped", skipped.reason()));
         return row;
     }
 

@@ -48,7 +48,7 @@ public final class StatusServer implements AutoCloseable {
             throw new IOException("failed to listen on " + address + ": " + e.getMessage(), e);
         }
         server.setExecutor(threads);
-        server.createContext("/", this::answer);
+        server.createContext("/", this::handle);
         server.start();
     }
 
@@ -56,16 +56,16 @@ public final class StatusServer implements AutoCloseable {
      * Returns whether a request may be part of a DNS rebinding attack: it comes from a browser, and
      * its {@code Host} is a domain name with a dot.
      */
-    private static boolean isReboundPage(Headers headers) {
+    private static boolean isDnsRebinding(Headers headers) {
         String host = String.valueOf(headers.getFirst("Host")).replaceFirst(":[0-9]*$", "");
         return BrowserDetector.sent(headers::getFirst) && !host.matches("[^.]*|[0-9.]+|\\[.*]");
     }
 
-    private record Page(int status, String type, String text) {}
+    private record Response(int status, String type, String text) {}
 
-    private Page page(HttpExchange exchange) {
-        if (isReboundPage(exchange.getRequestHeaders())) {
-            return new Page(
+    private Response respond(HttpExchange exchange) {
+        if (isDnsRebinding(exchange.getRequestHeaders())) {
+            return new Response(
                     403,
                     "text/plain",
                     "browser requests must use an IP address or an unqualified host name, "
@@ -73,16 +73,16 @@ public final class StatusServer implements AutoCloseable {
         }
         return exchange.getRequestURI().getPath().equals("/metrics")
                 ? metrics(board.latest())
-                : new Page(404, "text/plain", "not found; metrics are at /metrics\n");
+                : new Response(404, "text/plain", "not found; metrics are at /metrics\n");
     }
 
-    private void answer(HttpExchange exchange) throws IOException {
+    private void handle(HttpExchange exchange) throws IOException {
         try (exchange) {
-            Page page = page(exchange);
-            byte[] body = page.text().getBytes(StandardCharsets.UTF_8);
-            exchange.getResponseHeaders().set("Content-Type", page.type());
+            Response response = respond(exchange);
+            byte[] body = response.text().getBytes(StandardCharsets.UTF_8);
+            exchange.getResponseHeaders().set("Content-Type", response.type());
             boolean head = exchange.getRequestMethod().equals("HEAD");
-            exchange.sendResponseHeaders(page.status(), head ? -1 : body.length);
+            exchange.sendResponseHeaders(response.status(), head ? -1 : body.length);
             if (!head) {
                 exchange.getResponseBody().write(body);
             }
@@ -93,7 +93,7 @@ public final class StatusServer implements AutoCloseable {
      * Formats the metrics. Labels need no escaping, because service keys contain no special
      * characters.
      */
-    private Page metrics(JsonNode state) {
+    private Response metrics(JsonNode state) {
         var out = new StringBuilder();
         for (Metric metric : METRICS) {
             String name = metric.name();
@@ -113,11 +113,11 @@ public final class StatusServer implements AutoCloseable {
                 out.append(name + " " + value(metric.field(), state.path(metric.field())) + "\n");
             }
         }
-        return new Page(200, "text/plain; version=0.0.4; charset=utf-8", out.toString());
+        return new Response(200, "text/plain; version=0.0.4; charset=utf-8", out.toString());
     }
 
-    private static String value(String member, JsonNode value) {
-        return switch (member) {
+    private static String value(String field, JsonNode value) {
+        return switch (field) {
             case "error" -> value.isTextual() ? "1" : "0";
             case "lastResponseAt" -> value.isTextual() ? age(Instant.parse(value.asText())) : "NaN";
             default -> Long.toString(value.asLong());

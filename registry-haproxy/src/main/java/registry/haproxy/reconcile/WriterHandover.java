@@ -36,7 +36,7 @@ final class WriterHandover {
 
     /** Returns whether the plan has a new writer to put into service. */
     static boolean isPending(SlotPlan plan) {
-        return plan.service().singleWriter() && !plan.ins().isEmpty();
+        return plan.service().singleWriter() && !plan.additions().isEmpty();
     }
 
     /** Returns the plans without the changes that put a new writer into service. */
@@ -46,9 +46,9 @@ final class WriterHandover {
                         isPending(plan)
                                 ? new SlotPlan(
                                         plan.service(),
-                                        plan.outs(),
+                                        plan.removals(),
                                         List.of(),
-                                        plan.frees(),
+                                        plan.cleanups(),
                                         plan.unplaced())
                                 : plan)
                 .toList();
@@ -69,8 +69,8 @@ final class WriterHandover {
             if (isPending(plan)) {
                 boolean oldWorkersAreDone =
                         master == null || closeInOldWorkers(plan.service().key(), current, master);
-                if (oldWorkersAreDone && plan.outs().isEmpty()) {
-                    changes.addAll(plan.ins());
+                if (oldWorkersAreDone && plan.removals().isEmpty()) {
+                    changes.addAll(plan.additions());
                 }
             }
         }
@@ -80,7 +80,7 @@ final class WriterHandover {
     /** Returns true if no old worker had a connection left to close. */
     private static boolean closeInOldWorkers(String backend, Session current, MasterCli master)
             throws IOException {
-        MasterCli.Processes processes = master.look();
+        MasterCli.Processes processes = master.processes();
         long currentPid = current.info("Pid");
         boolean done = !processes.isReplacing(currentPid);
         for (long pid : processes.oldExcept(currentPid)) {

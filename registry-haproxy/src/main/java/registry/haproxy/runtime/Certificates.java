@@ -18,12 +18,12 @@ import java.util.stream.Stream;
  * management guide.
  */
 public final class Certificates {
-    private static final String END = "notAfter: ";
-    private static final DateTimeFormatter TIME =
+    private static final String NOT_AFTER_PREFIX = "notAfter: ";
+    private static final DateTimeFormatter TIME_FORMAT =
             DateTimeFormatter.ofPattern("MMM ppd HH:mm:ss yyyy 'GMT'", Locale.ROOT)
                     .withZone(ZoneOffset.UTC);
 
-    private static final Pattern NAMED =
+    private static final Pattern FILE_OPTION =
             Pattern.compile("\\s(?:crt|crt-list|ca-file|crl-file)\\s+(/\\S+)");
 
     private Certificates() {}
@@ -34,11 +34,12 @@ public final class Certificates {
      *
      * @param configText the HAProxy configuration, which is searched for absolute paths
      */
-    public static boolean haveChanged(String text, RuntimeApi.Session session) throws IOException {
+    public static boolean haveChanged(String configText, RuntimeApi.Session session)
+            throws IOException {
         Instant loaded = Instant.now().minusSeconds(session.info("Uptime_sec") + 1);
         return Stream.concat(
                         session.send("show ssl cert").lines(),
-                        NAMED.matcher(text).results().map(named -> named.group(1)))
+                        FILE_OPTION.matcher(configText).results().map(match -> match.group(1)))
                 .anyMatch(file -> changedAt(file).isAfter(loaded));
     }
 
@@ -58,21 +59,25 @@ public final class Certificates {
      * Returns the expiration time of each loaded certificate that expires before {@code time}, by
      * file name.
      */
-    public static SortedMap<String, Instant> endingBefore(Instant time, RuntimeApi.Session session)
-            throws IOException {
-        var ending = new TreeMap<String, Instant>();
+    public static SortedMap<String, Instant> expiringBefore(
+            Instant time, RuntimeApi.Session session) throws IOException {
+        var expiring = new TreeMap<String, Instant>();
         for (String file : session.send("show ssl cert").lines().toList()) {
             // Skip names that are unsafe in a command, and uncommitted transactions, which start
             // with an asterisk.
             if (file.matches("/[!-~&&[^;]]*")) {
                 session.send("show ssl cert " + file)
                         .lines()
-                        .filter(line -> line.startsWith(END))
-                        .map(line -> Instant.from(TIME.parse(line.substring(END.length()).strip())))
-                        .filter(end -> end.isBefore(time))
-                        .forEach(end -> ending.merge(file, end, (a, b) -> a.isBefore(b) ? a : b));
+                        .filter(line -> line.startsWith(NOT_AFTER_PREFIX))
+                        .map(line ->
+                                Instant.from(
+                                        TIME_FORMAT.parse(
+                                                line.substring(NOT_AFTER_PREFIX.length()).strip())))
+                        .filter(expiresAt -> expiresAt.isBefore(time))
+                        .forEach(expiresAt ->
+                                expiring.merge(file, expiresAt, (a, b) -> a.isBefore(b) ? a : b));
             }
         }
-        return ending;
+        return expiring;
     }
 }

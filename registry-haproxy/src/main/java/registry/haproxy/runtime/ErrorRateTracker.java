@@ -19,15 +19,15 @@ public final class ErrorRateTracker {
     private static final long WINDOW_NANOS = Duration.ofSeconds(10).toNanos();
 
     /** The number of failures below which they are ignored as noise. */
-    private static final int FEW = 3;
+    private static final int MIN_FAILURES = 3;
 
     private static final String BACKEND = "BACKEND";
 
     /** HAProxy's cumulative counters for one backend or server at one point in time. */
-    private record Count(long at, long asked, long answered, long errors) {}
+    private record Sample(long timeNanos, long requests, long responses, long errors) {}
 
     /** The samples in the window, oldest first, by backend and server. */
-    private final Map<String, Map<String, List<Count>>> counts = new HashMap<>();
+    private final Map<String, Map<String, List<Sample>>> samples = new HashMap<>();
 
     /** The sum of all backend counters, and when it last changed. */
     private long total = -1;
@@ -39,17 +39,17 @@ public final class ErrorRateTracker {
      *
      * @param now the current {@link System#nanoTime} value
      */
-    public void look(RuntimeApi.Session session, long now) throws IOException {
+    public void sample(RuntimeApi.Session session, long now) throws IOException {
         if (hasRecentTraffic(session, now)) {
             readCounts(session, now);
             return;
         }
         // Server rows are expensive to read, and without traffic their counters have not changed.
-        for (Map<String, List<Count>> backend : counts.values()) {
-            for (List<Count> seen : backend.values()) {
-                Count last = seen.getLast();
-                seen.clear();
-                seen.add(new Count(now, last.asked(), last.answered(), last.errors()));
+        for (Map<String, List<Sample>> backend : samples.values()) {
+            for (List<Sample> window : backend.values()) {
+                Sample last = window.getLast();
+                window.clear();
+                window.add(new Sample(now, last.requests(), last.responses(), last.errors()));
             }
         }
     }
@@ -73,7 +73,7 @@ public final class ErrorRateTracker {
             if (row.getOrDefault("status", "").startsWith("MAINT")) {
                 continue;
             }
-            long asked = Statistics.count(row, "stot");
+            long requests = Statistics.count(row, "stot");
             boolean http = !row.getOrDefault("req_tot", "").isEmpty();
             // A server error may be hidden by a retry. The backend's responses are what clients
             // see.
@@ -81,59 +81,63 @@ public final class ErrorRateTracker {
                     http && name.equals(BACKEND)
                             ? Statistics.count(row, "hrsp_5xx")
                             : Statistics.errors(row);
-            long answered = http ? Statistics.count(row, "req_tot") : asked;
-            List<Count> seen =
-                    counts.computeIfAbsent(row.getOrDefault("pxname", ""), _ -> new HashMap<>())
+            long responses = http ? Statistics.count(row, "req_tot") : requests;
+            List<Sample> window =
+                    samples.computeIfAbsent(row.getOrDefault("pxname", ""), _ -> new HashMap<>())
                             .computeIfAbsent(name, _ -> new ArrayList<>());
             // Also drop the samples from before a reload, which resets the counters.
-            seen.removeIf(count -> now - count.at() > WINDOW_NANOS || count.asked() > asked);
-            seen.add(new Count(now, asked, answered, errors));
+            window.removeIf(sample ->
+                    now - sample.timeNanos() > WINDOW_NANOS || sample.requests() > requests);
+            window.add(new Sample(now, requests, responses, errors));
         }
-        counts.values().forEach(rows -> rows.values().removeIf(seen -> seen.getLast().at() != now));
+        samples.values()
+                .forEach(rows ->
+                        rows.values().removeIf(window -> window.getLast().timeNanos() != now));
     }
 
     /**
      * Returns the percentage of a backend's requests that failed, rounded down to a multiple of 10.
      * Returns 0 for fewer than three failures.
      */
-    public int percent(String backend) {
-        long asked = 1;
+    public int failedPercent(String backend) {
+        long requests = 1;
         long failed = 0;
-        for (var row : counts.getOrDefault(backend, Map.of()).entrySet()) {
-            List<Count> seen = row.getValue();
-            long more = seen.getLast().asked() - seen.getFirst().asked();
+        for (var row : samples.getOrDefault(backend, Map.of()).entrySet()) {
+            List<Sample> window = row.getValue();
+            long newRequests = window.getLast().requests() - window.getFirst().requests();
             if (row.getKey().equals(BACKEND)) {
-                asked = Math.max(1, more);
-                failed += errors(seen);
-            } else if (isStuck(seen)) {
-                failed += more;
+                requests = Math.max(1, newRequests);
+                failed += errors(window);
+            } else if (isStuck(window)) {
+                failed += newRequests;
             }
         }
-        return failed < FEW ? 0 : (int) Math.min(10, 10 * failed / asked) * 10;
+        return failed < MIN_FAILURES ? 0 : (int) Math.min(10, 10 * failed / requests) * 10;
     }
 
     /**
      * Returns whether a server had at least three errors in the window or has stopped responding.
      */
     public boolean isFailing(String backend, String server) {
-        List<Count> seen = counts.getOrDefault(backend, Map.of()).getOrDefault(server, List.of());
-        return !seen.isEmpty() && (errors(seen) >= FEW || isStuck(seen));
+        List<Sample> window =
+                samples.getOrDefault(backend, Map.of()).getOrDefault(server, List.of());
+        return !window.isEmpty() && (errors(window) >= MIN_FAILURES || isStuck(window));
     }
 
-    private static long errors(List<Count> seen) {
-        return seen.getLast().errors() - seen.getFirst().errors();
+    private static long errors(List<Sample> window) {
+        return window.getLast().errors() - window.getFirst().errors();
     }
 
     /**
      * Returns whether several requests arrived more than half a window ago and there has been no
      * response in the whole window.
      */
-    private static boolean isStuck(List<Count> seen) {
-        Count first = seen.getFirst();
-        Count last = seen.getLast();
-        return last.answered() == first.answered()
-                && seen.stream()
-                        .filter(count -> last.at() - count.at() > WINDOW_NANOS / 2)
-                        .anyMatch(count -> count.asked() - first.asked() >= FEW);
+    private static boolean isStuck(List<Sample> window) {
+        Sample first = window.getFirst();
+        Sample last = window.getLast();
+        return last.responses() == first.responses()
+                && window.stream()
+                        .filter(sample -> last.timeNanos() - sample.timeNanos() > WINDOW_NANOS / 2)
+                        .anyMatch(sample -> sample.requests() - first.requests() >= MIN_FAILURES);
     }
 }

@@ -30,15 +30,15 @@ public final class HaproxyProcess implements AutoCloseable {
      * The minimum time between starts, because a start that fails immediately will probably fail
      * again.
      */
-    private static final Duration APART = Duration.ofSeconds(1);
+    private static final Duration MIN_RESTART_INTERVAL = Duration.ofSeconds(1);
 
-    private static final Duration STOP = Duration.ofSeconds(5);
+    private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
 
     /**
      * The timeout for finding a running master. It is generous, so that a second HAProxy is not
      * started next to a busy one.
      */
-    private static final Duration PATIENCE = Duration.ofSeconds(5);
+    private static final Duration MASTER_TIMEOUT = Duration.ofSeconds(5);
 
     private final HaproxyConfig haproxy;
     private final Path masterSocket;
@@ -51,13 +51,13 @@ public final class HaproxyProcess implements AutoCloseable {
     private boolean hasRun;
 
     @GuardedBy("this")
-    private long startedAt = System.nanoTime() - APART.toNanos();
+    private long startedAt = System.nanoTime() - MIN_RESTART_INTERVAL.toNanos();
 
     public HaproxyProcess(HaproxyConfig haproxy, Path masterSocket, Redirect output)
             throws IOException {
         this.haproxy = haproxy;
         this.masterSocket = masterSocket;
-        this.master = new MasterCli(new UnixRuntimeApi(masterSocket, PATIENCE)::ask);
+        this.master = new MasterCli(new UnixRuntimeApi(masterSocket, MASTER_TIMEOUT)::sendOnce);
         this.output = output;
         Files.createDirectories(masterSocket.getParent());
         Files.createDirectories(haproxy.socket().getParent());
@@ -81,10 +81,10 @@ public final class HaproxyProcess implements AutoCloseable {
             handle = null;
             LOG.warn("HAProxy exited: pid={}", running.pid());
         }
-        if (System.nanoTime() - startedAt < APART.toNanos()) {
+        if (System.nanoTime() - startedAt < MIN_RESTART_INTERVAL.toNanos()) {
             return;
         }
-        Optional<ProcessHandle> found = running();
+        Optional<ProcessHandle> found = findRunningMaster();
         if (found.isPresent()) {
             handle = found.get();
             hasRun = true;
@@ -117,9 +117,9 @@ public final class HaproxyProcess implements AutoCloseable {
      * Returns the master process that responds on the master socket, if any. One may be left over
      * from a controller that was killed.
      */
-    private Optional<ProcessHandle> running() {
+    private Optional<ProcessHandle> findRunningMaster() {
         try {
-            return ProcessHandle.of(master.look().pid()).filter(ProcessHandle::isAlive);
+            return ProcessHandle.of(master.processes().pid()).filter(ProcessHandle::isAlive);
         } catch (IOException e) {
             return Optional.empty();
         }
@@ -141,7 +141,7 @@ public final class HaproxyProcess implements AutoCloseable {
         }
         running.destroy();
         try {
-            running.onExit().get(STOP.toMillis(), TimeUnit.MILLISECONDS);
+            running.onExit().get(STOP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         } catch (TimeoutException | ExecutionException e) {
             running.descendants().forEach(ProcessHandle::destroyForcibly);
             running.destroyForcibly();

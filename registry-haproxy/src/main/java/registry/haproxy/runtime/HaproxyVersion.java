@@ -12,9 +12,10 @@ import java.util.regex.Pattern;
  */
 public final class HaproxyVersion {
     /** The oldest supported version. */
-    public static final Version OLDEST = Version.parse("2.4");
+    public static final Version MIN_SUPPORTED = Version.parse("2.4");
 
-    private static final Pattern TEXT = Pattern.compile("(?i)version:? (\\d+(\\.\\d+)+)");
+    private static final Pattern VERSION_PATTERN =
+            Pattern.compile("(?i)version:? (\\d+(\\.\\d+)+)");
 
     private HaproxyVersion() {}
 
@@ -23,7 +24,7 @@ public final class HaproxyVersion {
      * if there is none.
      */
     public static Optional<Version> parse(String text) {
-        Matcher found = TEXT.matcher(text);
+        Matcher found = VERSION_PATTERN.matcher(text);
         return found.find() ? Optional.of(Version.parse(found.group(1))) : Optional.empty();
     }
 
@@ -31,7 +32,7 @@ public final class HaproxyVersion {
      * Runs {@code haproxy -v} and returns the version. Returns empty if the binary cannot be run,
      * as when HAProxy is in a separate container.
      */
-    public static Optional<Version> ofProgram(String binary) {
+    public static Optional<Version> ofBinary(String binary) {
         try {
             Process process = new ProcessBuilder(binary, "-v").redirectErrorStream(true).start();
             process.getOutputStream().close();

@@ -24,7 +24,7 @@ public record MasterCli(Session socket) {
             Pattern.compile("(\\d+)\\s+(master|worker)\\s+\\S+(?: \\[failed: (\\d+)\\])?.*");
 
     // The master responds immediately unless it is loading a configuration.
-    private static final Duration PATIENCE = Duration.ofSeconds(1);
+    private static final Duration READ_TIMEOUT = Duration.ofSeconds(1);
 
     /**
      * The output of {@code show proc}.
@@ -56,10 +56,12 @@ public record MasterCli(Session socket) {
 
     /** Returns a client for the master socket, or null if {@code socket} is null. */
     public static @Nullable MasterCli of(@Nullable Path socket) {
-        return socket == null ? null : new MasterCli(new UnixRuntimeApi(socket, PATIENCE)::ask);
+        return socket == null
+                ? null
+                : new MasterCli(new UnixRuntimeApi(socket, READ_TIMEOUT)::sendOnce);
     }
 
-    public Processes look() throws IOException {
+    public Processes processes() throws IOException {
         String reply = socket.send("show proc");
         long pid = 0;
         int failed = 0;
@@ -97,7 +99,7 @@ public record MasterCli(Session socket) {
      * Returns the first error from the last configuration load. HAProxy before 2.7 writes it only
      * to its log, in which case the result refers to that log.
      */
-    public String whyNotLoaded() throws IOException {
+    public String loadError() throws IOException {
         return socket.send("show startup-logs")
                 .lines()
                 .filter(line -> line.startsWith("[ALERT]"))

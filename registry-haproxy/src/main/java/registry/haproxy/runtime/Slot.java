@@ -36,7 +36,7 @@ public record Slot(
      * The start of the ID range for dynamic servers, chosen to be above the IDs of user-defined
      * servers.
      */
-    public static final int ADDED = 65_536;
+    public static final int DYNAMIC_ID_BASE = 65_536;
 
     // These are bits of srv_admin_state. CMAINT (4) is ignored, because it stays set on a server
     // that was configured as "disabled".
@@ -47,16 +47,16 @@ public record Slot(
     private static final int AGENT_CONFIGURED = 0x02;
     private static final int AGENT_ENABLED = 0x04;
     // These are L4TOUT, L6TOUT and L7TOUT in HAProxy's enum healthcheck_status.
-    private static final Set<Integer> TIMEOUTS = Set.of(7, 10, 12);
+    private static final Set<Integer> TIMEOUT_STATUSES = Set.of(7, 10, 12);
     // These are UNKNOWN, INI, L4OK, L6OK, L7OKD and PROCOK in enum healthcheck_status.
     private static final Set<Integer> NOT_FAILED = Set.of(0, 1, 6, 9, 15, 20);
     // This is the srv_op_state value SRV_ST_STARTING.
     private static final int STARTING = 1;
-    private static final Pattern OURS = Pattern.compile("srv[1-9][0-9]{0,4}");
+    private static final Pattern SLOT_NAME = Pattern.compile("srv[1-9][0-9]{0,4}");
 
     /** Returns whether the server is down because its health check timed out. */
     public boolean hasTimedOut() {
-        return !isUp() && !isUnused() && TIMEOUTS.contains(checkStatus);
+        return !isUp() && !isUnused() && TIMEOUT_STATUSES.contains(checkStatus);
     }
 
     /** Returns whether the last check failed, which may have been one of a previous address. */
@@ -83,7 +83,7 @@ public record Slot(
      * Returns why the last health check failed, or an empty string if it passed or the status has
      * no description.
      */
-    public String checkText() {
+    public String checkFailureReason() {
         return switch (checkStatus) {
             case 7, 10, 12 -> "timed out";
             case 8 -> "connection failed";
@@ -122,20 +122,20 @@ public record Slot(
      * Returns a valid HAProxy server name of the form {@code node:id} for an instance, and adds it
      * to {@code usedNames}. A numeric suffix is appended if the name is already in use.
      */
-    public static String name(DesiredServer member, Set<String> taken) {
-        String name = member.name().replaceFirst("/", ":").replaceAll("[^A-Za-z0-9_.:-]", "_");
-        String free = name;
-        for (int number = 2; !taken.add(free); number++) {
-            free = name + "." + number;
+    public static String name(DesiredServer instance, Set<String> usedNames) {
+        String name = instance.name().replaceFirst("/", ":").replaceAll("[^A-Za-z0-9_.:-]", "_");
+        String candidate = name;
+        for (int number = 2; !usedNames.add(candidate); number++) {
+            candidate = name + "." + number;
         }
-        return free;
+        return candidate;
     }
 
     /**
      * Converts this server to a desired server, to preserve HAProxy's state while the service's
      * instances are unknown.
      */
-    public DesiredServer asMember() {
+    public DesiredServer toDesiredServer() {
         return new DesiredServer(endpoint, weight, isDraining(), name);
     }
 
@@ -160,6 +160,6 @@ public record Slot(
     }
 
     private boolean isManaged() {
-        return id >= ADDED || OURS.matcher(name).matches();
+        return id >= DYNAMIC_ID_BASE || SLOT_NAME.matcher(name).matches();
     }
 }

@@ -16,10 +16,10 @@ import registry.haproxy.config.LogSanitizer;
  *
  * @param description the log message for the change
  */
-public record SlotChange(String what, List<Command> commands) {
-    private static final Pattern NOTHING = Pattern.compile("");
-    private static final Pattern ADDED = Pattern.compile("New server registered\\.");
-    private static final Pattern DELETED =
+public record SlotChange(String description, List<Command> commands) {
+    private static final Pattern EMPTY_REPLY = Pattern.compile("");
+    private static final Pattern ADDED_REPLY = Pattern.compile("New server registered\\.");
+    private static final Pattern DELETED_REPLY =
             Pattern.compile(
                     "Server deleted\\.|Server still has connections attached to it, cannot remove it\\.");
 
@@ -43,7 +43,7 @@ public record SlotChange(String what, List<Command> commands) {
      * Returns a change that puts a server into maintenance. Requests in progress are allowed to
      * finish.
      */
-    public static SlotChange out(String backend, Slot slot) {
+    public static SlotChange disable(String backend, Slot slot) {
         return new SlotChange(
                 describe("disabled server", server(backend, slot), slot.endpoint()),
                 state(backend, slot, "maint"));
@@ -57,32 +57,32 @@ public record SlotChange(String what, List<Command> commands) {
      * @param waitsForCheck whether a server that enters service stays down until its check passes
      */
     public static SlotChange serve(
-            String backend, Slot slot, DesiredServer wanted, boolean waitsForCheck) {
+            String backend, Slot slot, DesiredServer desired, boolean waitsForCheck) {
         String server = server(backend, slot);
         List<Command> commands = new ArrayList<>();
-        if (!slot.endpoint().equals(wanted.endpoint())) {
-            commands.add(address(server, wanted.endpoint()));
+        if (!slot.endpoint().equals(desired.endpoint())) {
+            commands.add(address(server, desired.endpoint()));
         }
         // The weight is irrelevant while the server drains, and a static load-balancing algorithm
         // may reject the change.
-        if (slot.weight() != wanted.weight() && !wanted.draining() && !slot.hasAgent()) {
-            commands.add(set(server, "weight " + wanted.weight()));
+        if (slot.weight() != desired.weight() && !desired.draining() && !slot.hasAgent()) {
+            commands.add(set(server, "weight " + desired.weight()));
         }
-        boolean leavesDrain = slot.isDraining() && !wanted.draining() && !slot.isAgentEnabled();
+        boolean leavesDrain = slot.isDraining() && !desired.draining() && !slot.isAgentEnabled();
         if (waitsForCheck && (!slot.isInService() || leavesDrain)) {
             commands.addAll(enterDown(server));
         }
-        boolean led = slot.hasAgent() && !wanted.draining();
+        boolean agentControlled = slot.hasAgent() && !desired.draining();
         if (!slot.isInService()
-                || slot.isAgentEnabled() != led
-                || !led && slot.isDraining() != wanted.draining()) {
-            commands.addAll(state(backend, slot, wanted.draining() ? "drain" : "ready"));
+                || slot.isAgentEnabled() != agentControlled
+                || !agentControlled && slot.isDraining() != desired.draining()) {
+            commands.addAll(state(backend, slot, desired.draining() ? "drain" : "ready"));
         }
         String action = slot.isInService() ? "updated server" : "enabled server";
         String details =
                 " instance=%s weight=%d draining=%b"
-                        .formatted(wanted.name(), wanted.weight(), wanted.draining());
-        return new SlotChange(describe(action, server, wanted.endpoint()) + details, commands);
+                        .formatted(desired.name(), desired.weight(), desired.draining());
+        return new SlotChange(describe(action, server, desired.endpoint()) + details, commands);
     }
 
     /**
@@ -98,27 +98,29 @@ public record SlotChange(String what, List<Command> commands) {
             String backend,
             String name,
             int id,
-            DesiredServer wanted,
+            DesiredServer desired,
             String options,
             boolean waitsForCheck) {
         String server = backend + "/" + name;
         List<Command> commands = new ArrayList<>();
         String add =
                 "add server %s %s id %d weight %d%s"
-                        .formatted(server, wanted.endpoint(), id, wanted.weight(), options);
-        commands.add(new Command(add, ADDED));
+                        .formatted(server, desired.endpoint(), id, desired.weight(), options);
+        commands.add(new Command(add, ADDED_REPLY));
         if (options.matches(".* check( .*)?")) {
-            commands.add(new Command("enable health " + server, NOTHING));
+            commands.add(new Command("enable health " + server, EMPTY_REPLY));
         }
         if (waitsForCheck) {
             commands.addAll(enterDown(server));
         }
         if (options.contains(" agent-check")) {
-            commands.add(new Command("enable agent " + server, NOTHING));
+            commands.add(new Command("enable agent " + server, EMPTY_REPLY));
         }
-        commands.add(set(server, wanted.draining() ? "state drain" : "state ready"));
+        commands.add(set(server, desired.draining() ? "state drain" : "state ready"));
         return new SlotChange(
-                describe("added server", server, wanted.endpoint()) + " instance=" + wanted.name(),
+                describe("added server", server, desired.endpoint())
+                        + " instance="
+                        + desired.name(),
                 commands);
     }
 
@@ -132,10 +134,10 @@ public record SlotChange(String what, List<Command> commands) {
             extended.add(command);
             if (command.text().startsWith("add server ")) {
                 // This computes the cookies of all servers in the backend.
-                extended.add(new Command("enable dynamic-cookie backend " + backend, NOTHING));
+                extended.add(new Command("enable dynamic-cookie backend " + backend, EMPTY_REPLY));
             }
         }
-        return new SlotChange(what, extended);
+        return new SlotChange(description, extended);
     }
 
     /** Returns a change that takes a server out of load balancing until its check passes. */
@@ -171,7 +173,7 @@ public record SlotChange(String what, List<Command> commands) {
         String server = server(backend, slot);
         return new SlotChange(
                 "requested server deletion: server=" + server,
-                List.of(new Command("del server " + server, DELETED)));
+                List.of(new Command("del server " + server, DELETED_REPLY)));
     }
 
     /** Returns a change that resets a slot without connections to the placeholder address. */
@@ -186,7 +188,7 @@ public record SlotChange(String what, List<Command> commands) {
         String server = server(backend, slot);
         return new SlotChange(
                 "closed connections: server=" + server,
-                List.of(new Command("shutdown sessions server " + server, NOTHING)));
+                List.of(new Command("shutdown sessions server " + server, EMPTY_REPLY)));
     }
 
     private static String describe(String action, String server, Endpoint endpoint) {
@@ -197,8 +199,8 @@ public record SlotChange(String what, List<Command> commands) {
         return backend + "/" + slot.name();
     }
 
-    private static Command set(String server, String what) {
-        return new Command("set server " + server + " " + what, NOTHING);
+    private static Command set(String server, String arguments) {
+        return new Command("set server " + server + " " + arguments, EMPTY_REPLY);
     }
 
     /**
@@ -209,7 +211,7 @@ public record SlotChange(String what, List<Command> commands) {
         String server = server(backend, slot);
         String agent = (state.equals("ready") ? "enable" : "disable") + " agent " + server;
         Command set = set(server, "state " + state);
-        return slot.hasAgent() ? List.of(new Command(agent, NOTHING), set) : List.of(set);
+        return slot.hasAgent() ? List.of(new Command(agent, EMPTY_REPLY), set) : List.of(set);
     }
 
     /**
@@ -223,7 +225,7 @@ public record SlotChange(String what, List<Command> commands) {
                         + "(port changed from '[^']*' to '%d'|no need to change the port)?"
                                 .formatted(endpoint.port())
                         + " by 'stats socket command'|nothing changed";
-        String what = "addr %s port %d".formatted(endpoint.addressText(), endpoint.port());
-        return new Command(set(server, what).text(), Pattern.compile(success));
+        String arguments = "addr %s port %d".formatted(endpoint.addressText(), endpoint.port());
+        return new Command(set(server, arguments).text(), Pattern.compile(success));
     }
 }

@@ -31,15 +31,15 @@ public final class Statistics {
         for (Map<String, String> row : rows(session, -1, FRONTENDS)) {
             String name = row.getOrDefault("pxname", "");
             String status = row.getOrDefault("status", "");
-            long most = count(row, "slim");
+            long limit = count(row, "slim");
             if (!status.equals("OPEN")) {
                 closed.add(
                         "frontend %s is not accepting connections: status %s"
                                 .formatted(name, status));
-            } else if (most > 0 && count(row, "scur") >= most) {
+            } else if (limit > 0 && count(row, "scur") >= limit) {
                 closed.add(
                         "all %d connections of frontend %s are in use; increase its maxconn"
-                                .formatted(most, name));
+                                .formatted(limit, name));
             }
         }
         return closed;
@@ -83,28 +83,28 @@ public final class Statistics {
             throws IOException {
         String reply = session.send("show stat %d %d -1".formatted(backendId, types));
         String[] columns = reply.lines().findFirst().orElse("").replaceFirst("^# ", "").split(",");
-        int[] wanted =
+        int[] selected =
                 IntStream.range(0, columns.length)
-                        .filter(at -> COLUMNS.contains(columns[at]))
+                        .filter(i -> COLUMNS.contains(columns[i]))
                         .toArray();
-        return () -> reply.lines().skip(1).map(line -> row(columns, wanted, line)).iterator();
+        return () -> reply.lines().skip(1).map(line -> row(columns, selected, line)).iterator();
     }
 
     /**
      * Parses one row. Splitting at commas is safe, because the free-text columns come after the
      * selected ones.
      */
-    private static Map<String, String> row(String[] columns, int[] wanted, String line) {
+    private static Map<String, String> row(String[] columns, int[] selected, String line) {
         Map<String, String> row = new HashMap<>();
         int column = 0;
         int start = 0;
-        for (int at = 0; at <= line.length() && row.size() < wanted.length; at++) {
-            if (at == line.length() || line.charAt(at) == ',') {
-                if (column == wanted[row.size()]) {
-                    row.put(columns[column], line.substring(start, at));
+        for (int i = 0; i <= line.length() && row.size() < selected.length; i++) {
+            if (i == line.length() || line.charAt(i) == ',') {
+                if (column == selected[row.size()]) {
+                    row.put(columns[column], line.substring(start, i));
                 }
                 column++;
-                start = at + 1;
+                start = i + 1;
             }
         }
         return row;

@@ -17,7 +17,7 @@ import registry.haproxy.config.LogSanitizer;
  * @param timeout the read timeout, which keeps a frozen HAProxy from blocking the caller
  */
 public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeApi {
-    private static final int MAX_REPLY = 64 << 20;
+    private static final int MAX_REPLY_BYTES = 64 << 20;
 
     public UnixRuntimeApi(Path socket) {
         this(socket, Duration.ofSeconds(2));
@@ -39,7 +39,7 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
      * Sends one command on a new connection, and returns everything that HAProxy sends before it
      * closes the connection.
      */
-    public String ask(String command) throws IOException {
+    public String sendOnce(String command) throws IOException {
         try (UnixSocket connection = open()) {
             write(connection, command);
             // The master closes the connection only after the client has closed its side.
@@ -77,10 +77,10 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
             int count = in.read(chunk);
             while (count >= 0) {
                 reply.write(chunk, 0, count);
-                if (reply.size() > MAX_REPLY) {
+                if (reply.size() > MAX_REPLY_BYTES) {
                     throw new IOException("HAProxy response exceeds 64 MiB");
                 }
-                count = untilPrompt && reply.isPrompted() ? -1 : in.read(chunk);
+                count = untilPrompt && reply.endsWithPrompt() ? -1 : in.read(chunk);
             }
             return reply;
         } catch (SocketTimeoutException e) {
@@ -92,7 +92,7 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
         /**
          * Returns whether the reply ends with the prompt, which is always at the start of a line.
          */
-        boolean isPrompted() {
+        boolean endsWithPrompt() {
             return count >= 3
                     && buf[count - 3] == '\n'
                     && buf[count - 2] == '>'
@@ -104,8 +104,8 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
          * whitespace. The end is trimmed before decoding to avoid copying a reply of several
          * megabytes.
          */
-        String text(int last) {
-            int end = count - last;
+        String text(int suffixLength) {
+            int end = count - suffixLength;
             while (end > 0 && buf[end - 1] <= ' ') {
                 end--;
             }
@@ -118,7 +118,7 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
         public String send(String command) throws IOException {
             write(connection, command);
             Reply reply = read(connection, true);
-            if (!reply.isPrompted()) {
+            if (!reply.endsWithPrompt()) {
                 throw new IOException(
                         "HAProxy closed the connection during " + LogSanitizer.quoted(command));
             }

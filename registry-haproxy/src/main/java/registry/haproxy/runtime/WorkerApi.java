@@ -18,11 +18,11 @@ import registry.api.Session;
 public final class WorkerApi implements RuntimeApi {
     private static final Logger LOG = LoggerFactory.getLogger(WorkerApi.class);
     // This prefix makes the master relay a command to the current worker.
-    private static final String WORKER = "@1 ";
+    private static final String WORKER_PREFIX = "@1 ";
 
     private final RuntimeApi worker;
     private final Session master;
-    private volatile boolean isThroughMaster;
+    private volatile boolean usesMasterSocket;
 
     private WorkerApi(RuntimeApi worker, Session master) {
         this.worker = worker;
@@ -38,7 +38,7 @@ public final class WorkerApi implements RuntimeApi {
         RuntimeApi worker = () -> connectDirectly(socket);
         return masterSocket == null
                 ? worker
-                : new WorkerApi(worker, new UnixRuntimeApi(masterSocket)::ask);
+                : new WorkerApi(worker, new UnixRuntimeApi(masterSocket)::sendOnce);
     }
 
     /** Prefers the second socket, which exists only if the configured one has too low a level. */
@@ -58,26 +58,26 @@ public final class WorkerApi implements RuntimeApi {
     public Session connect() throws IOException {
         try {
             Session session = worker.connect();
-            isThroughMaster = false;
+            usesMasterSocket = false;
             return session;
         } catch (IOException e) {
             if (e.getCause() instanceof SocketTimeoutException) {
                 throw e;
             }
             try {
-                if (!master.send(WORKER + "show info").contains("Pid: ")) {
+                if (!master.send(WORKER_PREFIX + "show info").contains("Pid: ")) {
                     throw e;
                 }
-            } catch (IOException noMaster) {
+            } catch (IOException masterError) {
                 throw e;
             }
-            if (!isThroughMaster) {
+            if (!usesMasterSocket) {
                 LOG.warn(
                         "failed to connect to worker socket, falling back to master socket: error=\"{}\"",
                         e.getMessage());
-                isThroughMaster = true;
+                usesMasterSocket = true;
             }
-            return command -> master.send(WORKER + command);
+            return command -> master.send(WORKER_PREFIX + command);
         }
     }
 }

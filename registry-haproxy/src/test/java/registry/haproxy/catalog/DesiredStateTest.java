@@ -24,25 +24,25 @@ class DesiredStateTest {
     private static final URI AGENT = URI.create("http://127.0.0.1:8500");
     private static final HealthResponse NONE =
             new HealthResponse(List.of(), Set.of(), Set.of(), Set.of(), List.of());
-    @TempDir private Path folder;
-    private final HandClock clock = new HandClock();
+    @TempDir private Path directory;
+    private final ManualClock clock = new ManualClock();
 
-    private static ServiceConfig service(String more) {
-        return service("web", more);
+    private static ServiceConfig service(String extraSettings) {
+        return service("web", extraSettings);
     }
 
-    private static ServiceConfig service(String key, String more) {
+    private static ServiceConfig service(String key, String extraSettings) {
         return ConfigReader.parse(
                         Path.of("/in.yaml"),
-                        "services:\n  " + key + ":\n    bind: :80\n    " + more)
+                        "services:\n  " + key + ":\n    bind: :80\n    " + extraSettings)
                 .services()
                 .getFirst();
     }
 
-    private static HealthResponse answer(int last) {
-        var endpoint = new Endpoint(InetAddress.ofLiteral("10.0.0." + last), 80);
+    private static HealthResponse draining(int lastOctet) {
+        var endpoint = new Endpoint(InetAddress.ofLiteral("10.0.0." + lastOctet), 80);
         return new HealthResponse(
-                List.of(new DesiredServer(endpoint, 3, true, "n1/w" + last)),
+                List.of(new DesiredServer(endpoint, 3, true, "n1/w" + lastOctet)),
                 Set.of(),
                 Set.of(),
                 Set.of(),
@@ -50,103 +50,103 @@ class DesiredStateTest {
     }
 
     private DesiredState open() {
-        return new DesiredState(folder.resolve("last-good.json"), clock);
+        return new DesiredState(directory.resolve("last-good.json"), clock);
     }
 
     @Test
-    void whatIsUnknownIsNotEmpty() {
-        assertThat(open().members(service(""))).isEmpty();
+    void instancesAreUnknownBeforeFirstResponse() {
+        assertThat(open().instances(service(""))).isEmpty();
     }
 
     @Test
-    void anEmptyFirstAnswerIsKnown() {
+    void emptyFirstResponseMeansNoInstances() {
         DesiredState state = open();
-        state.answered(service(""), NONE, 7);
-        assertThat(state.members(service(""))).contains(List.of());
+        state.applyResponse(service(""), NONE, 7);
+        assertThat(state.instances(service(""))).contains(List.of());
     }
 
     @Test
-    void keepKeepsDropDrops() {
+    void appliesOnEmptyPolicyWhenAllInstancesFail() {
         DesiredState state = open();
-        state.answered(service(""), passing(1), 7);
-        state.answered(service(""), failing(1, 2), 7);
+        state.applyResponse(service(""), passing(1), 7);
+        state.applyResponse(service(""), failing(1, 2), 7);
         clock.now = clock.now.plusSeconds(100);
-        assertThat(state.members(service(""))).contains(passing(1).members());
+        assertThat(state.instances(service(""))).contains(passing(1).instances());
         assertThat(state.view(service("")).stale()).isTrue();
-        assertThat(state.members(service("on_empty: drop"))).contains(List.of());
+        assertThat(state.instances(service("on_empty: drop"))).contains(List.of());
     }
 
     @Test
-    void afterDropsAfterItsTimeAlsoOverARestart() throws IOException {
+    void onEmptyTimeoutSurvivesRestart() throws IOException {
         ServiceConfig service = service("on_empty: {after: 30s}\n    drain: 10m");
         DesiredState state = open();
-        state.answered(service, answer(1), 7);
-        state.answered(service, failing(1), 7);
+        state.applyResponse(service, draining(1), 7);
+        state.applyResponse(service, failing(1), 7);
         clock.now = clock.now.plusSeconds(29);
-        assertThat(state.members(service)).contains(answer(1).members());
+        assertThat(state.instances(service)).contains(draining(1).instances());
         state.save();
         clock.now = clock.now.plusSeconds(2);
-        assertThat(state.members(service)).contains(List.of());
-        assertThat(open().members(service)).contains(List.of());
+        assertThat(state.instances(service)).contains(List.of());
+        assertThat(open().instances(service)).contains(List.of());
     }
 
     @Test
-    void tellsWhetherSomethingChanged() {
+    void returnsKeysOfChangedServices() {
         DesiredState state = open();
-        assertThat(state.answered(service(""), answer(1), 7)).containsExactly("web");
-        assertThat(state.answered(service(""), answer(1), 7)).isEmpty();
-        assertThat(state.answered(service(""), answer(2), 7)).containsExactly("web");
+        assertThat(state.applyResponse(service(""), draining(1), 7)).containsExactly("web");
+        assertThat(state.applyResponse(service(""), draining(1), 7)).isEmpty();
+        assertThat(state.applyResponse(service(""), draining(2), 7)).containsExactly("web");
         clock.now = clock.now.plusSeconds(6);
-        assertThat(state.answered(service(""), NONE, 7)).isEmpty();
-        assertThat(state.answered(service(""), answer(2), 7)).isEmpty();
+        assertThat(state.applyResponse(service(""), NONE, 7)).isEmpty();
+        assertThat(state.applyResponse(service(""), draining(2), 7)).isEmpty();
     }
 
     @Test
-    void theLastGoodAnswerSurvives() throws IOException {
+    void restoresInstancesAfterRestart() throws IOException {
         DesiredState state = open();
-        state.answered(service(""), answer(1), 7);
+        state.applyResponse(service(""), draining(1), 7);
         state.save();
-        assertThat(open().members(service(""))).contains(answer(1).members());
+        assertThat(open().instances(service(""))).contains(draining(1).instances());
     }
 
     /** The cached instances have the same key but belong to a different query. */
     @Test
-    void anotherServiceUnderTheSameKeyBeginsUnknown() throws IOException {
+    void ignoresCacheWhenQueryChanges() throws IOException {
         DesiredState state = open();
-        state.answered(service(""), answer(1), 7);
+        state.applyResponse(service(""), draining(1), 7);
         state.save();
-        assertThat(state.members(service("service: other"))).isEmpty();
-        assertThat(open().members(service("tags: [blue]"))).isEmpty();
+        assertThat(state.instances(service("service: other"))).isEmpty();
+        assertThat(open().instances(service("tags: [blue]"))).isEmpty();
     }
 
     /** The reconciler may be in the middle of a pass when the configuration is replaced. */
     @Test
-    void aLookAtTheServiceBeforeLosesNothing() {
+    void readWithOutdatedConfigKeepsCachedInstances() {
         DesiredState state = open();
         ServiceConfig blue = service("tags: [blue]");
-        state.answered(service(""), answer(1), 7);
-        state.answered(blue, answer(2), 7);
-        assertThat(state.members(service(""))).isEmpty();
-        assertThat(state.members(blue)).contains(answer(2).members());
+        state.applyResponse(service(""), draining(1), 7);
+        state.applyResponse(blue, draining(2), 7);
+        assertThat(state.instances(service(""))).isEmpty();
+        assertThat(state.instances(blue)).contains(draining(2).instances());
     }
 
     @Test
-    void theLateAnswerOfAnEndedWatchIsNotUsed() {
+    void ignoresLateResponseFromStoppedWatch() {
         DesiredState state = open();
-        state.answered(service(""), answer(2), 7);
+        state.applyResponse(service(""), draining(2), 7);
         Thread.currentThread().interrupt();
         try {
-            assertThat(state.answered(service(""), answer(1), 7)).isEmpty();
-            state.failed(service(""), AGENT, "closed");
+            assertThat(state.applyResponse(service(""), draining(1), 7)).isEmpty();
+            state.recordFailure(service(""), AGENT, "closed");
         } finally {
             Thread.interrupted();
         }
-        assertThat(state.members(service(""))).contains(answer(2).members());
+        assertThat(state.instances(service(""))).contains(draining(2).instances());
         assertThat(state.view(service("")).error()).isNull();
     }
 
     @Test
-    void aDamagedFileIsAStartWithoutOne() throws IOException {
+    void startsEmptyWhenFileIsCorrupt() throws IOException {
         for (String text :
                 List.of(
                         "",
@@ -154,31 +154,31 @@ class DesiredStateTest {
                         "[]",
                         "{\"web\": 7}",
                         "{\"web\": {\"members\": [{\"address\": \"x\\ny\", \"port\": 80}]}}")) {
-            Files.writeString(folder.resolve("last-good.json"), text);
-            assertThat(open().members(service("")).orElse(List.of())).as(text).isEmpty();
+            Files.writeString(directory.resolve("last-good.json"), text);
+            assertThat(open().instances(service("")).orElse(List.of())).as(text).isEmpty();
         }
     }
 
     @Test
-    void whoDrainsLeavesAfterItsTimeAlsoOverARestart() throws IOException {
+    void removesInstanceAfterDrainTimeAcrossRestart() throws IOException {
         ServiceConfig service = service("drain: 10s");
         DesiredState state = open();
-        state.answered(service, answer(1), 7);
-        assertThat(state.members(service).orElseThrow()).hasSize(1);
+        state.applyResponse(service, draining(1), 7);
+        assertThat(state.instances(service).orElseThrow()).hasSize(1);
         state.save();
         clock.now = clock.now.plusSeconds(9);
-        assertThat(open().members(service).orElseThrow()).hasSize(1);
+        assertThat(open().instances(service).orElseThrow()).hasSize(1);
         clock.now = clock.now.plusSeconds(1);
-        assertThat(open().members(service)).contains(List.of());
-        assertThat(state.members(service)).contains(List.of());
+        assertThat(open().instances(service)).contains(List.of());
+        assertThat(state.instances(service)).contains(List.of());
         assertThat(state.expired(service)).hasSize(1);
         assertThat(state.view(service).stale()).isFalse();
         // Leaving maintenance and entering it again restarts the drain time.
-        state.answered(service, passing(1), 7);
-        assertThat(state.members(service).orElseThrow())
-                .containsExactlyElementsOf(passing(1).members());
-        state.answered(service, answer(1), 7);
-        assertThat(state.members(service).orElseThrow()).hasSize(1);
+        state.applyResponse(service, passing(1), 7);
+        assertThat(state.instances(service).orElseThrow())
+                .containsExactlyElementsOf(passing(1).instances());
+        state.applyResponse(service, draining(1), 7);
+        assertThat(state.instances(service).orElseThrow()).hasSize(1);
     }
 
     /**
@@ -186,134 +186,134 @@ class DesiredStateTest {
      * instance.
      */
     @Test
-    void whoLeftShortlyBeforeTheLastIsKeptToo() {
+    void keepsAllInstancesThatDisappearTogether() {
         ServiceConfig service = service("");
         DesiredState state = open();
         List<DesiredServer> all =
                 List.of(
-                        passing(1).members().getFirst(),
-                        passing(2).members().getFirst(),
-                        passing(3).members().getFirst());
-        state.answered(
+                        passing(1).instances().getFirst(),
+                        passing(2).instances().getFirst(),
+                        passing(3).instances().getFirst());
+        state.applyResponse(
                 service, new HealthResponse(all, Set.of(), Set.of(), Set.of(), List.of()), 7);
         clock.now = clock.now.plusSeconds(11);
-        state.answered(
+        state.applyResponse(
                 service,
                 new HealthResponse(all.subList(0, 2), Set.of(), Set.of(), Set.of(), List.of()),
                 7);
         clock.now = clock.now.plusSeconds(11);
-        state.answered(service, passing(2), 7);
-        assertThat(state.members(service)).contains(passing(2).members());
-        state.answered(service, NONE, 7);
-        assertThat(state.members(service).orElseThrow())
+        state.applyResponse(service, passing(2), 7);
+        assertThat(state.instances(service)).contains(passing(2).instances());
+        state.applyResponse(service, NONE, 7);
+        assertThat(state.instances(service).orElseThrow())
                 .containsExactlyInAnyOrderElementsOf(all.subList(0, 2));
-        state.answered(service, passing(4), 7);
-        assertThat(state.members(service)).contains(passing(4).members());
+        state.applyResponse(service, passing(4), 7);
+        assertThat(state.instances(service)).contains(passing(4).instances());
     }
 
-    private static HealthResponse failing(int... lasts) {
+    private static HealthResponse failing(int... lastOctets) {
         Set<Endpoint> failing = new HashSet<>();
-        for (int last : lasts) {
-            failing.add(passing(last).members().getFirst().endpoint());
+        for (int lastOctet : lastOctets) {
+            failing.add(passing(lastOctet).instances().getFirst().endpoint());
         }
         return new HealthResponse(List.of(), failing, Set.of(), Set.of(), List.of());
     }
 
     @Test
-    void aServiceThatIsDeregisteredIsSoonServedNoMore() throws IOException {
+    void dropsDeregisteredInstancesAfterGracePeriod() throws IOException {
         DesiredState state = open();
-        state.answered(service(""), passing(1), 7);
-        state.answered(service(""), NONE, 8);
+        state.applyResponse(service(""), passing(1), 7);
+        state.applyResponse(service(""), NONE, 8);
         state.save();
-        assertThat(open().members(service(""))).contains(List.of());
+        assertThat(open().instances(service(""))).contains(List.of());
         clock.now = clock.now.plusSeconds(3);
-        assertThat(state.members(service(""))).contains(List.of());
+        assertThat(state.instances(service(""))).contains(List.of());
         // Weeks later, the registry is restored from a snapshot.
         clock.now = clock.now.plusSeconds(2_000_000);
-        state.answered(service(""), NONE, 3);
-        assertThat(state.members(service(""))).contains(List.of());
+        state.applyResponse(service(""), NONE, 3);
+        assertThat(state.instances(service(""))).contains(List.of());
     }
 
     /** This happens to the former primary of a database. */
     @Test
-    void whoIsNoLongerSelectedIsServedNoMore() {
+    void dropsInstanceThatNoLongerMatchesSelectors() {
         DesiredState state = open();
-        state.answered(service(""), passing(1), 7);
-        state.answered(service(""), NONE.among(passing(1)), 8);
-        assertThat(state.members(service(""))).contains(List.of());
+        state.applyResponse(service(""), passing(1), 7);
+        state.applyResponse(service(""), NONE.withUnselected(passing(1)), 8);
+        assertThat(state.instances(service(""))).contains(List.of());
     }
 
     /** The index goes backward when the servers are replaced or restored from a snapshot. */
     @Test
-    void whatARegistryWithALowerIndexLacksIsServedOn() throws IOException {
+    void keepsInstancesWhenIndexGoesBackward() throws IOException {
         DesiredState state = open();
-        state.answered(service(""), passing(1), 7);
+        state.applyResponse(service(""), passing(1), 7);
         state.save();
         state = open();
-        state.answered(service(""), NONE, 1);
+        state.applyResponse(service(""), NONE, 1);
         clock.now = clock.now.plusSeconds(1000);
-        state.answered(service(""), NONE, 9);
-        assertThat(state.members(service(""))).contains(passing(1).members());
+        state.applyResponse(service(""), NONE, 9);
+        assertThat(state.instances(service(""))).contains(passing(1).instances());
         state.save();
         state = open();
-        state.answered(service(""), NONE, 10);
-        state.answered(service(""), failing(2), 11);
+        state.applyResponse(service(""), NONE, 10);
+        state.applyResponse(service(""), failing(2), 11);
         clock.now = clock.now.plusSeconds(1000);
-        assertThat(state.members(service(""))).contains(passing(1).members());
-        state.answered(service(""), passing(2), 12);
-        state.answered(service(""), NONE, 13);
+        assertThat(state.instances(service(""))).contains(passing(1).instances());
+        state.applyResponse(service(""), passing(2), 12);
+        state.applyResponse(service(""), NONE, 13);
         clock.now = clock.now.plusSeconds(1000);
-        assertThat(state.members(service(""))).contains(List.of());
+        assertThat(state.instances(service(""))).contains(List.of());
     }
 
     /** This happens when a node is drained. Other processes may then reuse the ports. */
     @Test
-    void whatIsDeregisteredWithMostOthersIsServedNoMoreEither() {
+    void dropsInstancesWhenMostServicesAreDeregistered() {
         DesiredState state = open();
         for (int number = 1; number <= 7; number++) {
-            state.answered(service("s" + number, ""), passing(number), 7);
+            state.applyResponse(service("s" + number, ""), passing(number), 7);
         }
         for (int number = 1; number <= 6; number++) {
-            state.answered(service("s" + number, ""), NONE, 8);
+            state.applyResponse(service("s" + number, ""), NONE, 8);
         }
         clock.now = clock.now.plusSeconds(3);
         for (int number = 1; number <= 6; number++) {
-            assertThat(state.members(service("s" + number, ""))).contains(List.of());
+            assertThat(state.instances(service("s" + number, ""))).contains(List.of());
         }
     }
 
     @Test
-    void anAddressThatAnotherServiceHasIsGivenUp() {
+    void dropsAddressTakenOverByAnotherService() {
         DesiredState state = open();
-        state.answered(service(""), passing(1), 7);
-        state.answered(service(""), failing(1), 8);
-        assertThat(state.answered(service("shop", ""), passing(1), 9))
+        state.applyResponse(service(""), passing(1), 7);
+        state.applyResponse(service(""), failing(1), 8);
+        assertThat(state.applyResponse(service("shop", ""), passing(1), 9))
                 .containsExactly("web", "shop");
-        assertThat(state.members(service(""))).contains(List.of());
+        assertThat(state.instances(service(""))).contains(List.of());
     }
 
     /** A new instance is critical until its first check passes. */
     @Test
-    void whoWasNeverHealthyIsNotServedWhenAllFail() {
+    void doesNotFallBackToInstanceThatWasNeverHealthy() {
         DesiredState state = open();
-        state.answered(service(""), passing(1), 7);
-        state.answered(service(""), passing(2), 8);
+        state.applyResponse(service(""), passing(1), 7);
+        state.applyResponse(service(""), passing(2), 8);
         clock.now = clock.now.plusSeconds(100);
-        state.answered(service(""), failing(2, 3), 9);
-        assertThat(state.members(service(""))).contains(passing(2).members());
+        state.applyResponse(service(""), failing(2, 3), 9);
+        assertThat(state.instances(service(""))).contains(passing(2).instances());
     }
 
-    private static HealthResponse passing(int last) {
-        var endpoint = new Endpoint(InetAddress.ofLiteral("10.0.0." + last), 80);
+    private static HealthResponse passing(int lastOctet) {
+        var endpoint = new Endpoint(InetAddress.ofLiteral("10.0.0." + lastOctet), 80);
         return new HealthResponse(
-                List.of(new DesiredServer(endpoint, 3, false, "n1/w" + last)),
+                List.of(new DesiredServer(endpoint, 3, false, "n1/w" + lastOctet)),
                 Set.of(),
                 Set.of(),
                 Set.of(),
                 List.of());
     }
 
-    private static final class HandClock extends Clock {
+    private static final class ManualClock extends Clock {
         private Instant now = Instant.EPOCH.plus(Duration.ofDays(20_000));
 
         @Override

@@ -23,13 +23,13 @@ import registry.haproxy.reconcile.ConfigRenderer;
 
 class HealthResponseTest {
 
-    private static ControllerConfig config(String more) {
+    private static ControllerConfig config(String extra) {
         return ConfigReader.parse(
-                Path.of("/in.yaml"), "services:\n  web:\n    bind: :80\n" + more.indent(4));
+                Path.of("/in.yaml"), "services:\n  web:\n    bind: :80\n" + extra.indent(4));
     }
 
-    private static HealthResponse parse(String more, String... entries) throws IOException {
-        ServiceConfig web = config(more).services().getFirst();
+    private static HealthResponse parse(String extra, String... entries) throws IOException {
+        ServiceConfig web = config(extra).services().getFirst();
         String body = "[" + String.join(",", entries) + "]";
         return HealthResponse.of(
                 HealthResponse.entries(body.getBytes(StandardCharsets.UTF_8)),
@@ -41,14 +41,14 @@ class HealthResponseTest {
                         InetAddress.ofLiteral("0.0.0.0")));
     }
 
-    private static String entry(String id, String address, String port, String more) {
+    private static String entry(String id, String address, String port, String extra) {
         return "{\"Node\":{\"Node\":\"n1\",\"Address\":\"10.0.0.9\"},\"Service\":{\"ID\":"
                 + StubRegistry.json(id)
                 + ",\"Address\":"
                 + StubRegistry.json(address)
                 + ",\"Port\":"
                 + port
-                + more
+                + extra
                 + "}";
     }
 
@@ -71,18 +71,18 @@ class HealthResponseTest {
     }
 
     @Test
-    void takesTheServiceAddressBeforeTheNodes() throws IOException {
-        HealthResponse answer = parse("", plain("a", "", "80"), plain("b", "::1", "81"));
-        assertThat(answer.members())
+    void prefersServiceAddressToNodeAddress() throws IOException {
+        HealthResponse response = parse("", plain("a", "", "80"), plain("b", "::1", "81"));
+        assertThat(response.instances())
                 .extracting(m -> m.endpoint().toString())
                 .containsExactly("10.0.0.9:80", "[0:0:0:0:0:0:0:1]:81");
-        assertThat(answer.skipped()).isEmpty();
+        assertThat(response.skipped()).isEmpty();
     }
 
     /** For example, the catalog lists the RPC port of Consul servers, not their HTTP port. */
     @Test
-    void aPortOfTheInputReplacesTheRegisteredOne() throws IOException {
-        assertThat(parse("port: 8500", plain("a", "", "8300"), plain("b", "::1", "0")).members())
+    void configuredPortOverridesRegisteredPort() throws IOException {
+        assertThat(parse("port: 8500", plain("a", "", "8300"), plain("b", "::1", "0")).instances())
                 .extracting(m -> m.endpoint().toString())
                 .containsExactly("10.0.0.9:8500", "[0:0:0:0:0:0:0:1]:8500");
     }
@@ -120,11 +120,11 @@ class HealthResponseTest {
                 ":::",
                 "1::2::3"
             })
-    void refusesWhatIsNoAddress(String address) throws IOException {
-        HealthResponse answer =
+    void skipsInstanceWithInvalidAddress(String address) throws IOException {
+        HealthResponse response =
                 parse("", plain("bad", address, "80"), plain("good", "10.0.0.1", "80"));
-        assertThat(answer.members()).extracting(DesiredServer::name).containsExactly("n1/good");
-        assertThat(answer.skipped()).extracting(SkippedInstance::name).containsExactly("n1/bad");
+        assertThat(response.instances()).extracting(DesiredServer::name).containsExactly("n1/good");
+        assertThat(response.skipped()).extracting(SkippedInstance::name).containsExactly("n1/bad");
     }
 
     @ParameterizedTest
@@ -141,65 +141,65 @@ class HealthResponseTest {
                 "[]",
                 "1e3"
             })
-    void refusesWhatIsNoPort(String port) throws IOException {
-        HealthResponse answer = parse("", plain("bad", "10.0.0.1", port));
-        assertThat(answer.members()).isEmpty();
-        assertThat(answer.skipped()).hasSize(1);
+    void skipsInstanceWithInvalidPort(String port) throws IOException {
+        HealthResponse response = parse("", plain("bad", "10.0.0.1", port));
+        assertThat(response.instances()).isEmpty();
+        assertThat(response.skipped()).hasSize(1);
     }
 
     @Test
-    void theSameIdOnTwoNodesIsTwoInstancesAndTheSameEndpointOne() throws IOException {
-        HealthResponse answer =
+    void deduplicatesByEndpointNotById() throws IOException {
+        HealthResponse response =
                 parse(
                         "",
                         plain("a", "10.0.0.1", "80"),
                         plain("a", "10.0.0.2", "80"),
                         plain("b", "10.0.0.1", "80"));
-        assertThat(answer.members()).hasSize(2);
-        assertThat(answer.skipped())
+        assertThat(response.instances()).hasSize(2);
+        assertThat(response.skipped())
                 .containsExactly(new SkippedInstance("n1/b", "same address and port as n1/a"));
     }
 
     @Test
-    void theMarkOfAnUnusedServerIsNobodysEndpoint() throws IOException {
+    void skipsInstanceWithPlaceholderAddress() throws IOException {
         assertThat(parse("", plain("a", "127.0.0.1", "1")).skipped()).hasSize(1);
     }
 
     @Test
-    void checksDecide() throws IOException {
+    void checkStatusDeterminesEligibilityAndWeight() throws IOException {
         String[] entries = {
             checked("w", "c=warning"),
             checked("c", "c=critical"),
             checked("x", "c=passing", "d=odd")
         };
-        assertThat(parse("", entries).members()).isEmpty();
+        assertThat(parse("", entries).instances()).isEmpty();
         HealthResponse warning = parse("health: warning", entries);
-        assertThat(warning.members())
+        assertThat(warning.instances())
                 .extracting(DesiredServer::name, DesiredServer::weight)
                 .containsExactly(org.assertj.core.groups.Tuple.tuple("n1/w", 2));
-        assertThat(parse("weights: equal", checked("p", "c=passing")).members())
+        assertThat(parse("weights: equal", checked("p", "c=passing")).instances())
                 .extracting(DesiredServer::weight)
                 .containsExactly(1);
-        assertThat(parse("", checked("p", "c=passing")).members())
+        assertThat(parse("", checked("p", "c=passing")).instances())
                 .extracting(DesiredServer::weight)
                 .containsExactly(7);
     }
 
     @Test
-    void maintenanceDrains() throws IOException {
-        HealthResponse answer =
+    void drainsInstanceInMaintenance() throws IOException {
+        HealthResponse response =
                 parse(
                         "",
                         checked("m", "_service_maintenance:m=critical"),
                         checked("n", "_node_maintenance=critical", "c=critical"));
-        assertThat(answer.members())
+        assertThat(response.instances())
                 .extracting(DesiredServer::name, DesiredServer::draining)
                 .containsExactly(org.assertj.core.groups.Tuple.tuple("n1/m", true));
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "{}", "null", "7", "[", "<html>", "\"x\""})
-    void anAnswerThatIsNoListIsNoAnswer(String body) {
+    void rejectsResponseThatIsNotJsonArray(String body) {
         assertThatThrownBy(() -> HealthResponse.entries(body.getBytes(StandardCharsets.UTF_8)))
                 .isInstanceOf(IOException.class);
     }
@@ -209,7 +209,7 @@ class HealthResponseTest {
      * numbers.
      */
     @Test
-    void generatedRegistrationsNeverReachTheFileAsText() throws IOException {
+    void randomRegistrationsCannotInjectConfiguration() throws IOException {
         long seed = Long.getLong("registry.seed", 1);
         var random = new SplittableRandom(seed);
         var renderer = new ConfigRenderer(config(""));
@@ -218,7 +218,7 @@ class HealthResponseTest {
                 Pattern.compile(
                         " {4}server srv1 ([0-9.]+|\\[[0-9a-f:]+\\]):[0-9]+ id 1 weight [0-9]+"
                                 + " check inter 500ms fastinter 100ms fall 5 rise 2");
-        String[] pieces = {
+        String[] fragments = {
             "10.0.0.1",
             "::1",
             "\n",
@@ -244,16 +244,16 @@ class HealthResponseTest {
         };
         for (int round = 0; round < 2000; round++) {
             var text = new StringBuilder();
-            for (int piece = random.nextInt(1, 5); piece > 0; piece--) {
-                text.append(pieces[random.nextInt(pieces.length)]);
+            for (int remaining = random.nextInt(1, 5); remaining > 0; remaining--) {
+                text.append(fragments[random.nextInt(fragments.length)]);
             }
             String port =
                     Long.toString(random.nextInt(4) == 0 ? random.nextLong(-70000, 140000) : 80);
-            HealthResponse answer = parse("", plain(text.toString(), text.toString(), port));
-            assertThat(answer.members().size() + answer.skipped().size())
+            HealthResponse response = parse("", plain(text.toString(), text.toString(), port));
+            assertThat(response.instances().size() + response.skipped().size())
                     .as("seed %d: %s", seed, text)
                     .isEqualTo(1);
-            for (DesiredServer desiredServer : answer.members()) {
+            for (DesiredServer desiredServer : response.instances()) {
                 String file =
                         renderer.render(1, Map.of("web", List.of(Optional.of(desiredServer))));
                 assertThat(file.lines().count()).isEqualTo(lines);
@@ -273,15 +273,15 @@ class HealthResponseTest {
             plain("d", "0x7f.1", "80"),
             plain("e", "db.example\nlisten x", "80")
         };
-        assertThat(parse("", entries).members()).isEmpty();
-        assertThat(parse("", entries).skipped().getFirst().why()).contains("hostnames: true");
+        assertThat(parse("", entries).instances()).isEmpty();
+        assertThat(parse("", entries).skipped().getFirst().reason()).contains("hostnames: true");
 
-        HealthResponse answer = parse("hostnames: true", entries);
-        assertThat(answer.members())
-                .extracting(member -> member.endpoint().toString())
+        HealthResponse response = parse("hostnames: true", entries);
+        assertThat(response.instances())
+                .extracting(instance -> instance.endpoint().toString())
                 .containsExactly("10.0.0.7:80");
-        assertThat(answer.skipped())
-                .extracting(SkippedInstance::why)
+        assertThat(response.skipped())
+                .extracting(SkippedInstance::reason)
                 .containsExactly(
                         "host name \"unknown.example\" has not been resolved",
                         "address 0.0.0.0 is not a unicast address",
@@ -293,16 +293,16 @@ class HealthResponseTest {
     @ValueSource(strings = {"", "0", "65536", "080", "+80", "80 check", "80\n", "٨٠", "http"})
     void skipsInstanceWithInvalidMetaPort(String port) throws IOException {
         String meta = ",\"Meta\":{\"admin\":%s}},\"Checks\":[]";
-        HealthResponse answer =
+        HealthResponse response =
                 parse(
                         "port_from_meta: admin",
                         entry("bad", "10.0.0.1", "80", meta.formatted(StubRegistry.json(port))),
                         plain("missing", "10.0.0.2", "80"),
                         entry("good", "10.0.0.3", "0", meta.formatted("\"9090\"")));
-        assertThat(answer.members())
-                .extracting(member -> member.endpoint().toString())
+        assertThat(response.instances())
+                .extracting(instance -> instance.endpoint().toString())
                 .containsExactly("10.0.0.3:9090");
-        assertThat(answer.skipped())
+        assertThat(response.skipped())
                 .extracting(SkippedInstance::name)
                 .containsExactly("n1/bad", "n1/missing");
     }
@@ -314,8 +314,8 @@ class HealthResponseTest {
     }
 
     private static String candidate(String id, String address, int passingIndex, int modifyIndex) {
-        String more = ",\"ModifyIndex\":%d},\"Checks\":[],\"PassingIndex\":%d";
-        return entry(id, address, "80", more.formatted(modifyIndex, passingIndex));
+        String extra = ",\"ModifyIndex\":%d},\"Checks\":[],\"PassingIndex\":%d";
+        return entry(id, address, "80", extra.formatted(modifyIndex, passingIndex));
     }
 
     @Test
@@ -326,21 +326,21 @@ class HealthResponseTest {
             candidate("retagged", "10.0.0.2", 3, 8),
             candidate("steady", "10.0.0.3", 4, 4)
         };
-        assertThat(parse("single_writer: true", entries).members())
+        assertThat(parse("single_writer: true", entries).instances())
                 .extracting(DesiredServer::name)
                 .containsExactly("n1/retagged");
-        assertThat(parse("single_writer: true\ntags: [rw]", entries).members())
+        assertThat(parse("single_writer: true\ntags: [rw]", entries).instances())
                 .extracting(DesiredServer::name)
                 .containsExactly("n1/steady");
     }
 
     @Test
     void choosesNoOtherWriterWhenItsNameDoesNotResolve() throws IOException {
-        HealthResponse answer =
+        HealthResponse response =
                 parse(
                         "single_writer: true\nhostnames: true",
                         candidate("writer", "unknown.example", 1, 1),
                         candidate("standby", "10.0.0.1", 2, 2));
-        assertThat(answer.members()).isEmpty();
+        assertThat(response.instances()).isEmpty();
     }
 }

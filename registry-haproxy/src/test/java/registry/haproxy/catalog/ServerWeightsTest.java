@@ -15,12 +15,12 @@ import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ControllerConfig.Subset;
 
 class ServerWeightsTest {
-    private final List<DesiredServer> members = new ArrayList<>();
+    private final List<DesiredServer> instances = new ArrayList<>();
 
     private DesiredServer add(int subset, int weight) {
-        var endpoint = new Endpoint(InetAddress.getLoopbackAddress(), 1000 + members.size());
-        members.add(new DesiredServer(endpoint, weight, false, "n/" + endpoint, subset));
-        return members.getLast();
+        var endpoint = new Endpoint(InetAddress.getLoopbackAddress(), 1000 + instances.size());
+        instances.add(new DesiredServer(endpoint, weight, false, "n/" + endpoint, subset));
+        return instances.getLast();
     }
 
     private static List<Subset> split(int... percentages) {
@@ -30,13 +30,13 @@ class ServerWeightsTest {
     }
 
     private List<Integer> scaled(int... registered) {
-        members.clear();
+        instances.clear();
         Arrays.stream(registered).forEach(weight -> add(0, weight));
         return weights(List.of(), Set.of());
     }
 
     private List<Integer> weights(List<Subset> split, Set<Endpoint> down) {
-        return ServerWeights.assign(members, split, endpoint -> !down.contains(endpoint)).stream()
+        return ServerWeights.assign(instances, split, endpoint -> !down.contains(endpoint)).stream()
                 .map(DesiredServer::weight)
                 .toList();
     }
@@ -65,16 +65,16 @@ class ServerWeightsTest {
             int first = random.nextInt(1, 99);
             int second = random.nextInt(1, 100 - first);
             int[] percentages = {100 - first - second, first, second};
-            members.clear();
+            instances.clear();
             Set<Endpoint> down = new HashSet<>();
             for (int subset = 0; subset < 3; subset++) {
                 for (int count = random.nextInt(random.nextBoolean() ? 4 : 200);
                         count > 0;
                         count--) {
-                    DesiredServer member =
+                    DesiredServer instance =
                             add(subset, random.nextBoolean() ? 1 : random.nextInt(1, 2000));
                     if (random.nextInt(5) == 0) {
-                        down.add(member.endpoint());
+                        down.add(instance.endpoint());
                     }
                 }
             }
@@ -83,12 +83,12 @@ class ServerWeightsTest {
 
             double[] actual = new double[3];
             double[] expected = new double[3];
-            for (int at = 0; at < members.size(); at++) {
-                DesiredServer member = members.get(at);
-                assertThat(weights.get(at)).isBetween(0, 256);
-                if (!down.contains(member.endpoint())) {
-                    actual[member.subset()] += weights.get(at);
-                    expected[member.subset()] = percentages[member.subset()];
+            for (int i = 0; i < instances.size(); i++) {
+                DesiredServer instance = instances.get(i);
+                assertThat(weights.get(i)).isBetween(0, 256);
+                if (!down.contains(instance.endpoint())) {
+                    actual[instance.subset()] += weights.get(i);
+                    expected[instance.subset()] = percentages[instance.subset()];
                 }
             }
             for (int subset = 0; subset < 3; subset++) {

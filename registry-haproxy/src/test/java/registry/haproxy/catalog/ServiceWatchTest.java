@@ -29,24 +29,24 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 class ServiceWatchTest {
     private final List<AutoCloseable> opened = new ArrayList<>();
-    private final Queue<String> asked = new ConcurrentLinkedQueue<>();
+    private final Queue<String> queries = new ConcurrentLinkedQueue<>();
     private final ServiceConfig service =
             ConfigReader.parse(Path.of("/in.yaml"), "services:\n  web: {bind: ':80', tags: [a]}")
                     .services()
                     .getFirst();
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
     private DesiredState desired;
     private Thread thread;
 
     @AfterEach
-    void end() throws Exception {
+    void tearDown() throws Exception {
         if (thread != null) {
             thread.interrupt();
             thread.join();
         }
-        for (AutoCloseable one : opened) {
-            one.close();
+        for (AutoCloseable resource : opened) {
+            resource.close();
         }
     }
 
@@ -54,20 +54,20 @@ class ServiceWatchTest {
      * Starts a fake agent that sends these responses in order and then stops responding. Each is
      * written as {@code index} or {@code status/index}.
      */
-    private URI agent(String... answers) throws IOException {
+    private URI agent(String... responses) throws IOException {
         var server =
                 HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
-        Queue<String> left = new ConcurrentLinkedQueue<>(Arrays.asList(answers));
+        Queue<String> remaining = new ConcurrentLinkedQueue<>(Arrays.asList(responses));
         server.createContext(
                 "/",
                 exchange -> {
-                    asked.add(exchange.getRequestURI().getRawQuery());
-                    String answer = left.poll();
-                    if (answer == null) {
+                    queries.add(exchange.getRequestURI().getRawQuery());
+                    String response = remaining.poll();
+                    if (response == null) {
                         return;
                     }
-                    String[] parts = answer.split("/");
+                    String[] parts = response.split("/");
                     String index = parts[parts.length - 1];
                     if (!index.equals("none")) {
                         exchange.getResponseHeaders().set("X-Consul-Index", index);
@@ -76,7 +76,7 @@ class ServiceWatchTest {
                             """
                             [{"Node":{"Node":"n"},"Service":{"ID":"%s","Address":"10.0.0.1","Port":80}}]\
                             """
-                                    .formatted(answer)
+                                    .formatted(response)
                                     .getBytes(StandardCharsets.UTF_8);
                     exchange.sendResponseHeaders(
                             parts.length == 2 ? Integer.parseInt(parts[0]) : 200, body.length);
@@ -88,20 +88,20 @@ class ServiceWatchTest {
         return URI.create("http://127.0.0.1:" + server.getAddress().getPort());
     }
 
-    private void follow(Duration wait, URI... agents) {
+    private void startWatch(Duration wait, URI... agents) {
         List<RegistryClient> clients = new ArrayList<>();
         for (URI agent : agents) {
             var client = new RegistryClient(agent, null);
             clients.add(client);
             opened.add(client);
         }
-        desired = new DesiredState(folder.resolve("last-good.json"), Clock.systemUTC());
+        desired = new DesiredState(directory.resolve("last-good.json"), Clock.systemUTC());
         var watch = new ServiceWatch(clients, service, wait, desired, _ -> {});
         thread = Thread.ofVirtual().start(watch);
     }
 
     private List<String> indexes() {
-        return asked.stream().map(query -> query.replaceAll(".*index=(\\d+)", "$1")).toList();
+        return queries.stream().map(query -> query.replaceAll(".*index=(\\d+)", "$1")).toList();
     }
 
     private void awaitIndexes(String... indexes) {
@@ -110,55 +110,55 @@ class ServiceWatchTest {
     }
 
     @Test
-    void asksWithTheIndexOfTheLastAnswer() throws IOException {
-        follow(Duration.ofSeconds(30), agent("5", "7", "7"));
+    void sendsIndexOfLastResponse() throws IOException {
+        startWatch(Duration.ofSeconds(30), agent("5", "7", "7"));
         awaitIndexes("0", "5", "7", "7");
-        assertThat(asked.peek()).isEqualTo("tag=a&wait=30s&index=0");
-        assertThat(desired.members(service).orElseThrow())
+        assertThat(queries.peek()).isEqualTo("tag=a&wait=30s&index=0");
+        assertThat(desired.instances(service).orElseThrow())
                 .extracting(DesiredServer::name)
                 .containsExactly("n/7");
     }
 
     @Test
-    void anIndexThatGoesBackBeginsAnew() throws IOException {
-        follow(Duration.ofSeconds(30), agent("50", "3", "3"));
+    void resetsIndexWhenItGoesBackward() throws IOException {
+        startWatch(Duration.ofSeconds(30), agent("50", "3", "3"));
         awaitIndexes("0", "50", "0", "3");
     }
 
     @Test
-    void anIndexBelowOneCountsAsOne() throws IOException {
-        follow(Duration.ofSeconds(30), agent("0"));
+    void treatsIndexZeroAsOne() throws IOException {
+        startWatch(Duration.ofSeconds(30), agent("0"));
         awaitIndexes("0", "1");
     }
 
     @Test
-    void anErrorIsReportedAndTheQueryBeginsAnew() throws IOException {
-        follow(Duration.ofSeconds(30), agent("5", "500/none", "6", "500/none"));
+    void reportsErrorAndResetsIndex() throws IOException {
+        startWatch(Duration.ofSeconds(30), agent("5", "500/none", "6", "500/none"));
         awaitIndexes("0", "5", "0", "6", "0");
         assertThat(desired.view(service).error()).contains("status 500: [");
     }
 
     @Test
-    void anAnswerWithoutIndexDoesNotSpin() throws IOException {
-        follow(Duration.ofSeconds(30), agent("none", "4"));
+    void doesNotBusyLoopOnResponseWithoutIndex() throws IOException {
+        startWatch(Duration.ofSeconds(30), agent("none", "4"));
         awaitIndexes("0", "0", "4");
     }
 
     @Test
-    void anotherAgentIsAskedAtOnce() throws IOException {
+    void failsOverWhenAgentIsDown() throws IOException {
         URI dead;
         try (var socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             dead = URI.create("http://127.0.0.1:" + socket.getLocalPort());
         }
-        follow(Duration.ofSeconds(30), dead, agent("5"));
+        startWatch(Duration.ofSeconds(30), dead, agent("5"));
         awaitIndexes("0", "5");
     }
 
     /** A frozen agent keeps its connections open and never responds. */
     @Test
-    void anAgentThatIsSilentForLongerThanItsWaitIsLeft() throws IOException {
+    void failsOverWhenQueryTimesOut() throws IOException {
         URI frozen = agent("5");
-        follow(Duration.ofSeconds(1), frozen, agent("9"));
+        startWatch(Duration.ofSeconds(1), frozen, agent("9"));
         awaitIndexes("0", "5", "0", "9");
     }
 }

@@ -17,7 +17,7 @@ class ConfigReaderTest {
     private static final Path YAML = Path.of("/etc/in.yaml");
 
     @Test
-    void theExampleOfTheDistributionIsRight() {
+    void acceptsExampleConfiguration() {
         ControllerConfig config =
                 ConfigReader.read(Path.of("src/main/dist/etc/registry-haproxy.yaml"));
         assertThat(config.services()).hasSize(1);
@@ -25,7 +25,7 @@ class ConfigReaderTest {
     }
 
     @Test
-    void defaultsAreThoseOfTheDocumentation() {
+    void appliesDocumentedDefaults() {
         ControllerConfig config = ConfigReader.parse(YAML, "services:\n  web:\n    bind: :80\n");
         assertThat(config.agents()).containsExactly(URI.create("http://127.0.0.1:8500"));
         assertThat(config.waitTime()).isEqualTo(Duration.ofSeconds(30));
@@ -42,7 +42,7 @@ class ConfigReaderTest {
     }
 
     @Test
-    void jsonSaysTheSame() {
+    void readsJsonConfiguration() {
         String json =
                 """
                 {"agents": ["http://a:1", "http://b:2/"],
@@ -60,7 +60,7 @@ class ConfigReaderTest {
     }
 
     @Test
-    void thereIsOneDocument() {
+    void rejectsMultipleYamlDocuments() {
         assertThatThrownBy(() -> ConfigReader.parse(YAML, "services: {}\n---\nservices: {}\n"))
                 .hasMessage(
                         "/etc/in.yaml:3: found a second document; the file must contain only one");
@@ -126,7 +126,7 @@ class ConfigReaderTest {
                     [1]                                            | expected a mapping of registry-haproxy settings, found a list
                     services: {web: {bind: ':80'                   | /etc/in.yaml:
                     """)
-    void refusesWithFileLineAndPath(String text, String problem) {
+    void reportsErrorWithFileLineAndPath(String text, String problem) {
         assertThatThrownBy(() -> ConfigReader.parse(YAML, text))
                 .isInstanceOf(InvalidConfigException.class)
                 .hasMessageContaining(problem)
@@ -134,7 +134,7 @@ class ConfigReaderTest {
     }
 
     @Test
-    void namesAllMistakesWithTheirLines() {
+    void reportsAllErrorsWithLineNumbers() {
         String text =
                 """
                 services:
@@ -158,14 +158,14 @@ class ConfigReaderTest {
     }
 
     @Test
-    void aFileThatIsNotThereIsAMistakeToo() {
+    void rejectsMissingFile() {
         assertThatThrownBy(() -> ConfigReader.read(Path.of("/nowhere/in.yaml")))
                 .hasMessageContaining("/nowhere/in.yaml: file not found");
     }
 
     /** Every schema key must map to a record component, and every component to a key. */
     @Test
-    void everyKeyIsRead() {
+    void readsEverySchemaKey() {
         String text =
                 """
                 agents: ["unix:///run/a.sock", "https://a"]

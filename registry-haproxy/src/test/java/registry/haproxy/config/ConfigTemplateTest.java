@@ -15,7 +15,7 @@ import registry.haproxy.RealHaproxy;
 
 class ConfigTemplateTest {
     @Test
-    void mistakesHaveTheirLines() {
+    void reportsErrorsWithLineNumbers() {
         String text =
                 """
                 @global
@@ -50,12 +50,12 @@ class ConfigTemplateTest {
                 "`listen a\n`,`global\n@global\nlisten a\n`",
                 "`global # x\n  @global\n  daemon`,`global # x\n  @global\n  daemon`"
             })
-    void theCompanionsGlobalLinesComeLast(String text, String completed) {
+    void addsMissingGlobalDirectiveAtEndOfGlobalSection(String text, String completed) {
         assertThat(ConfigTemplate.of("/t", text).text()).isEqualTo(completed);
     }
 
     @Test
-    void aSectionHasTheDefaultsThatItNames() {
+    void sectionInheritsNamedDefaults() {
         String text =
                 """
                 defaults a
@@ -75,9 +75,9 @@ class ConfigTemplateTest {
     }
 
     @Test
-    void haproxyTakesWhatItMakes(@TempDir Path folder) throws IOException {
+    void haproxyAcceptsRenderedTemplate(@TempDir Path directory) throws IOException {
         Files.writeString(
-                folder.resolve("haproxy.tmpl"),
+                directory.resolve("haproxy.tmpl"),
                 """
                 global
                     @global
@@ -94,9 +94,9 @@ class ConfigTemplateTest {
                     mode tcp
                     @servers db
                 """);
-        Path input =
+        Path configFile =
                 Files.writeString(
-                        folder.resolve("in.yaml"),
+                        directory.resolve("in.yaml"),
                         """
                         haproxy: {config: haproxy.cfg, template: haproxy.tmpl, binary: "%s"}
                         services:
@@ -104,9 +104,9 @@ class ConfigTemplateTest {
                           db: {bind: "127.0.0.1:10097", mode: tcp}
                         """
                                 .formatted(RealHaproxy.binary()));
-        assertThat(HaproxyMain.execute("check", "-config", input.toString())).isZero();
+        assertThat(HaproxyMain.execute("check", "-config", configFile.toString())).isZero();
         // A service that the template does not mention gets a generated backend.
-        Files.writeString(input, Files.readString(input) + "  more: {bind: ':1'}\n");
-        assertThat(HaproxyMain.execute("check", "-config", input.toString())).isZero();
+        Files.writeString(configFile, Files.readString(configFile) + "  more: {bind: ':1'}\n");
+        assertThat(HaproxyMain.execute("check", "-config", configFile.toString())).isZero();
     }
 }

@@ -13,12 +13,12 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class IneffectiveSettingsTest {
-    @TempDir Path folder;
+    @TempDir Path directory;
 
     @BeforeEach
     void writeTemplate() throws IOException {
         Files.writeString(
-                folder.resolve("t"),
+                directory.resolve("t"),
                 """
                 global
                     maxconn 100
@@ -33,7 +33,7 @@ class IneffectiveSettingsTest {
     }
 
     private void parse(String text) {
-        ConfigReader.parse(folder.resolve("in.yaml"), "{" + text + "}");
+        ConfigReader.parse(directory.resolve("in.yaml"), "{" + text + "}");
     }
 
     private void parseService(String keys) {

@@ -52,9 +52,9 @@ class CheckPolicyTest {
     }
 
     private static CheckPolicy policy(String check, String section) {
-        String input = "services: {web: {bind: ':80', check: " + check + "}}";
+        String yaml = "services: {web: {bind: ':80', check: " + check + "}}";
         return CheckPolicy.of(
-                ConfigReader.parse(Path.of("/in.yaml"), input).services().getFirst(),
+                ConfigReader.parse(Path.of("/in.yaml"), yaml).services().getFirst(),
                 BackendSection.of(section.replace(";", "\n")),
                 false);
     }

@@ -21,18 +21,18 @@ import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 
 class ConfigRendererTest {
-    @TempDir private Path folder;
+    @TempDir private Path directory;
 
     private ControllerConfig config(String services) {
         return ConfigReader.parse(
-                folder.resolve("in.yaml"),
+                directory.resolve("in.yaml"),
                 "haproxy: {config: haproxy.cfg, binary: \""
                         + RealHaproxy.binary()
                         + "\"}\nservices:\n"
                         + services);
     }
 
-    private static Optional<DesiredServer> member(
+    private static Optional<DesiredServer> instance(
             String address, int port, int weight, boolean draining) {
         return Optional.of(
                 new DesiredServer(
@@ -43,7 +43,7 @@ class ConfigRendererTest {
     }
 
     @Test
-    void membersStandInTheirSlots() {
+    void rendersInstancesInTheirSlots() {
         var renderer = new ConfigRenderer(config("  web: {bind: ':80'}\n"));
         String text =
                 renderer.render(
@@ -52,8 +52,8 @@ class ConfigRendererTest {
                                 "web",
                                 List.of(
                                         Optional.empty(),
-                                        member("10.0.0.1", 81, 3, false),
-                                        member("fd00::1", 82, 3, true))));
+                                        instance("10.0.0.1", 81, 3, false),
+                                        instance("fd00::1", 82, 3, true))));
         assertThat(text)
                 .contains(
                         "    set-var proc.cfgver int(5)\n",
@@ -63,7 +63,7 @@ class ConfigRendererTest {
     }
 
     @Test
-    void anotherDatacenterStandsBy() {
+    void rendersBackendForBackupDatacenter() {
         ControllerConfig config =
                 config(
                         """
@@ -88,7 +88,7 @@ class ConfigRendererTest {
      * accept the chain with and without a template.
      */
     @Test
-    void aBackupMayHaveABackupToo() throws IOException {
+    void rendersChainOfBackups() throws IOException {
         String services =
                 """
                   near: {service: web, node_meta: {zone: a}, bind: ':10090', backup: all}
@@ -104,12 +104,12 @@ class ConfigRendererTest {
                 .contains("\nfrontend all:standby\n", "\nfrontend all-dc2:standby\n");
         assertThat(new ConfigFile(config.haproxy()).validate(text)).as(text).isNull();
         Files.writeString(
-                folder.resolve("t"),
+                directory.resolve("t"),
                 "defaults\n  mode http\n  timeout connect 1s\n  timeout client 1s\n  timeout server 1s\n"
                         + "listen near\n  bind :10090\n  @servers near\nbackend all\n  @servers all\n");
         config =
                 ConfigReader.parse(
-                        folder.resolve("in.yaml"),
+                        directory.resolve("in.yaml"),
                         "haproxy: {config: haproxy.cfg, template: t}\nservices:\n" + services);
         text = new ConfigRenderer(config).render(1, Map.of());
         assertThat(text)
@@ -118,7 +118,7 @@ class ConfigRendererTest {
     }
 
     @Test
-    void theVersionNamesTheStructureOnly() {
+    void versionDependsOnlyOnStructure() {
         var renderer = new ConfigRenderer(config("  web: {bind: ':80'}\n"));
         long version = renderer.version(Map.of("web", 8));
         assertThat(new ConfigRenderer(config("  web: {bind: ':80'}\n")).version(Map.of("web", 8)))
@@ -130,23 +130,27 @@ class ConfigRendererTest {
 
     /** Two HAProxy instances must hash alike even though their server IDs differ. */
     @Test
-    void aConsistentHashIsThatOfTheAddress() {
+    void consistentHashUsesAddressFromHaproxy3() {
         ControllerConfig config = config("  web: {bind: ':80', backend: [hash-type consistent]}\n");
-        assertThat(new ConfigRenderer(config, Version.parse("3.0.11")).render(1, one("web")))
+        assertThat(
+                        new ConfigRenderer(config, Version.parse("3.0.11"))
+                                .render(1, singleInstance("web")))
                 .contains(" weight 1 hash-key addr-port check ");
-        assertThat(new ConfigRenderer(config, Version.parse("2.8.12")).render(1, one("web")))
+        assertThat(
+                        new ConfigRenderer(config, Version.parse("2.8.12"))
+                                .render(1, singleInstance("web")))
                 .doesNotContain("hash-key");
     }
 
-    private static Map<String, List<Optional<DesiredServer>>> one(String key) {
-        return Map.of(key, List.of(member("10.0.0.1", 80, 1, false)));
+    private static Map<String, List<Optional<DesiredServer>>> singleInstance(String key) {
+        return Map.of(key, List.of(instance("10.0.0.1", 80, 1, false)));
     }
 
     /** HAProxy does not apply {@code default-server} to servers that are added at run time. */
     @Test
-    void anAddedServerHasTheDefaultsOfItsSection() throws IOException {
+    void dynamicServerGetsDefaultServerOptions() throws IOException {
         Files.writeString(
-                folder.resolve("haproxy.tmpl"),
+                directory.resolve("haproxy.tmpl"),
                 """
                 defaults
                     default-server inter 5s   # for all
@@ -158,7 +162,7 @@ class ConfigRendererTest {
                 """);
         ControllerConfig config =
                 ConfigReader.parse(
-                        folder.resolve("in.yaml"),
+                        directory.resolve("in.yaml"),
                         """
                         haproxy: {template: haproxy.tmpl}
                         services: {web: {servers: dynamic, check: {type: none}, server_options: maxconn 9}}
@@ -166,13 +170,13 @@ class ConfigRendererTest {
         var renderer = new ConfigRenderer(config);
         assertThat(renderer.addedOptions(config.services().getFirst()))
                 .isEqualTo(" inter 5s ssl verify none maxconn 9");
-        assertThat(renderer.render(1, one("web")))
+        assertThat(renderer.render(1, singleInstance("web")))
                 .contains("    server n:x 10.0.0.1:80 id 65537 weight 1 maxconn 9\n");
     }
 
     /** A long-lived connection must not keep an old worker running forever. */
     @Test
-    void theLifeOfReplacedWorkersIsBounded() {
+    void limitsLifetimeOfOldWorkersByDefault() {
         assertThat(global("")).containsOnlyOnce("hard-stop-after 1h\n");
         assertThat(global("hard-stop-after 10m")).containsOnlyOnce("hard-stop-after 10m\n");
         assertThat(global("hard-stop-after 10m")).doesNotContain("1h");
@@ -181,9 +185,9 @@ class ConfigRendererTest {
 
     /** An existing installation keeps its limits and socket permissions when it is migrated. */
     @Test
-    void linesOfTheSiteWin() throws IOException {
+    void userGlobalDirectivesOverrideDefaults() throws IOException {
         Files.writeString(
-                folder.resolve("haproxy.tmpl"),
+                directory.resolve("haproxy.tmpl"),
                 """
                 global
                     maxconn 20000
@@ -202,14 +206,14 @@ class ConfigRendererTest {
                 """);
         ControllerConfig config =
                 ConfigReader.parse(
-                        folder.resolve("in.yaml"),
+                        directory.resolve("in.yaml"),
                         """
                         haproxy: {config: haproxy.cfg, template: haproxy.tmpl, socket: /run/a.sock, state_file: /s}
                         services: {http-in: {service: web}}
                         """);
         String text =
                 new ConfigRenderer(config)
-                        .render(1, Map.of("http-in", List.of(member("10.0.0.1", 80, 1, false))));
+                        .render(1, Map.of("http-in", List.of(instance("10.0.0.1", 80, 1, false))));
         assertThat(text)
                 .containsOnlyOnce("    maxconn")
                 .containsOnlyOnce("stats socket")
@@ -227,9 +231,9 @@ class ConfigRendererTest {
      * generated file.
      */
     @Test
-    void otherFilesOfHaproxyAreReadWithOurs() throws IOException {
+    void validatesTogetherWithOtherConfigFiles() throws IOException {
         Files.writeString(
-                folder.resolve("haproxy.cfg"),
+                directory.resolve("haproxy.cfg"),
                 """
                 defaults
                     mode http
@@ -241,15 +245,15 @@ class ConfigRendererTest {
                     default_backend web
                 """);
         Files.writeString(
-                folder.resolve("web.tmpl"),
+                directory.resolve("web.tmpl"),
                 "# für alle\r\nbackend web\r\n    @servers web\r\n",
                 StandardCharsets.ISO_8859_1);
-        Path others = Files.createDirectory(folder.resolve("conf.d"));
-        Files.writeString(others.resolve("web.cfg"), "an earlier version");
-        Files.writeString(others.resolve("web.cfg.orig"), "not read");
+        Path confDirectory = Files.createDirectory(directory.resolve("conf.d"));
+        Files.writeString(confDirectory.resolve("web.cfg"), "an earlier version");
+        Files.writeString(confDirectory.resolve("web.cfg.orig"), "not read");
         ControllerConfig config =
                 ConfigReader.parse(
-                        folder.resolve("in.yaml"),
+                        directory.resolve("in.yaml"),
                         """
                         haproxy:
                           config: conf.d/web.cfg
@@ -272,7 +276,7 @@ class ConfigRendererTest {
     private String global(String line) {
         ControllerConfig config =
                 ConfigReader.parse(
-                        folder.resolve("in.yaml"),
+                        directory.resolve("in.yaml"),
                         "haproxy: {global: [%s]}\nservices: {web: {bind: ':80'}}\n"
                                 .formatted(line));
         return new ConfigRenderer(config).render(1, Map.of());
@@ -280,7 +284,7 @@ class ConfigRendererTest {
 
     /** HAProxy must accept every kind of generated line without a warning. */
     @Test
-    void haproxyAcceptsAllOfIt() throws IOException {
+    void haproxyAcceptsAllGeneratedDirectives() throws IOException {
         ControllerConfig config =
                 config(
                         """
@@ -303,15 +307,15 @@ class ConfigRendererTest {
                         slots.put(
                                 service.key(),
                                 List.of(
-                                        member("10.0.0.1", 65535, 256, false),
-                                        member("fd00::1", 1, 0, true),
+                                        instance("10.0.0.1", 65535, 256, false),
+                                        instance("fd00::1", 1, 0, true),
                                         Optional.empty())));
         String text = new ConfigRenderer(config).render(281474976710655L, slots);
         assertThat(new ConfigFile(config.haproxy()).validate(text)).as(text).isNull();
-        Path state = Files.writeString(folder.resolve("state"), "1\n");
+        Path state = Files.writeString(directory.resolve("state"), "1\n");
         Path file =
                 Files.writeString(
-                        folder.resolve("all.cfg"),
+                        directory.resolve("all.cfg"),
                         StateFiles.paths(config.haproxy())
                                 .matcher(text)
                                 .replaceAll(state.toString()));
@@ -324,17 +328,17 @@ class ConfigRendererTest {
     }
 
     @Test
-    void aHaproxyThatIsTooOldIsNamed() throws IOException {
+    void reportsUnsupportedHaproxyVersion() throws IOException {
         Path old =
                 Files.writeString(
-                        folder.resolve("haproxy"),
+                        directory.resolve("haproxy"),
                         "#!/bin/sh\necho 'HA-Proxy version 2.2.9-2 2021/02/06'\n[ $1 = -v ]\n");
         assertThat(old.toFile().setExecutable(true)).isTrue();
         ControllerConfig config =
                 ConfigReader.parse(
-                        folder.resolve("in.yaml"),
+                        directory.resolve("in.yaml"),
                         "haproxy: {binary: %s}\nservices: {web: {bind: ':80'}}\n".formatted(old));
-        assertThat(new ConfigFile(config.haproxy()).validate("", folder.resolve("c")))
+        assertThat(new ConfigFile(config.haproxy()).validate("", directory.resolve("c")))
                 .isEqualTo(old + " is HAProxy 2.2.9, but 2.4 or later is required");
     }
 }

@@ -32,17 +32,17 @@ import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 class PublishedServicesTest {
-    @TempDir private Path folder;
+    @TempDir private Path directory;
     private DesiredState desired;
     private ControllerConfig served;
     private PublishedServices published;
     private List<RegistryClient> agents = List.of();
 
     @BeforeEach
-    void begin() {
+    void setUp() {
         served =
                 ConfigReader.parse(
-                        folder.resolve("in.yaml"),
+                        directory.resolve("in.yaml"),
                         """
                         data_dir: data
                         haproxy: {config: haproxy.cfg, socket: ha.sock, binary: %s, defaults: ["backend web:taken"]}
@@ -50,7 +50,7 @@ class PublishedServicesTest {
                         publish: [{tag: public, frontend: web, host: "{name}.org"}]
                         """
                                 .formatted(RealHaproxy.binary()));
-        desired = new DesiredState(folder.resolve("last-good.json"), Clock.systemUTC());
+        desired = new DesiredState(directory.resolve("last-good.json"), Clock.systemUTC());
         published = new PublishedServices(served, desired, () -> agents, config -> served = config);
     }
 
@@ -60,18 +60,18 @@ class PublishedServicesTest {
             services.put(name, List.of("public", "x"));
         }
         services.put("other", List.of("x"));
-        published.take(Json.tree(Json.write(services)));
+        published.applyServiceList(Json.tree(Json.write(services)));
         return served.services().stream().map(ServiceConfig::key).toList();
     }
 
     @Test
-    void oneThatIsGoneKeepsItsPlaceUntilAnotherComes() {
+    void keepsDeregisteredServiceUntilAnotherIsPublished() {
         assertThat(list()).isEmpty();
         assertThat(list("b")).containsExactly("web:b");
         assertThat(list()).containsExactly("web:b");
         assertThat(list("a")).containsExactly("web:a");
         var server = new DesiredServer(new Endpoint(InetAddress.ofLiteral("::1"), 1), 1, false, "");
-        desired.answered(
+        desired.applyResponse(
                 served.services().getFirst(),
                 new HealthResponse(List.of(server), Set.of(), Set.of(), Set.of(), List.of()),
                 1);
@@ -88,7 +88,7 @@ class PublishedServicesTest {
     }
 
     @Test
-    void oneThatHaproxyRefusesDoesNotKeepTheOthersOut() {
+    void rejectedServiceDoesNotBlockOtherServices() {
         assertThat(list("a", "b", "s", "taken", "z"))
                 .containsExactly("web:a", "web:b", "web:s", "web:z");
         assertThat(served.unpublishedServices())
@@ -98,15 +98,15 @@ class PublishedServicesTest {
                 .contains("web:taken");
         assertThat(list("a", "b", "n", "s", "taken", "z")).hasSize(5).contains("web:n");
         // Reloading the configuration retries the service, which is rejected again.
-        published.replace(served.with(served.dataDir(), List.of(), List.of()));
+        published.updateConfig(served.with(served.dataDir(), List.of(), List.of()));
         assertThat(served.services()).hasSize(5);
     }
 
     /** Each new connection may require a TLS handshake. */
     @Test
-    void theRegistryIsAskedOverOneConnection() throws Exception {
+    void reusesConnectionToAgent() throws Exception {
         Set<Integer> connections = ConcurrentHashMap.newKeySet();
-        var asked = new CountDownLatch(2);
+        var requests = new CountDownLatch(2);
         HttpServer registry = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
         registry.createContext(
                 "/v1/catalog/services",
@@ -115,23 +115,23 @@ class PublishedServicesTest {
                     exchange.sendResponseHeaders(200, 2);
                     exchange.getResponseBody().write(new byte[] {'{', '}'});
                     exchange.close();
-                    asked.countDown();
+                    requests.countDown();
                 });
         registry.start();
         int port = registry.getAddress().getPort();
         agents = List.of(new RegistryClient(URI.create("http://127.0.0.1:" + port), null));
-        Thread asking = Thread.startVirtualThread(published);
+        Thread watchThread = Thread.startVirtualThread(published);
         try {
-            assertThat(asked.await(10, TimeUnit.SECONDS)).isTrue();
+            assertThat(requests.await(10, TimeUnit.SECONDS)).isTrue();
         } finally {
-            asking.interrupt();
+            watchThread.interrupt();
             registry.stop(0);
         }
         assertThat(connections).hasSize(1);
     }
 
     @Test
-    void ofTooManyTheOldestArePublished() throws Exception {
+    void publishesOldestServicesWhenOverLimit() throws Exception {
         HttpServer registry = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
         registry.createContext(
                 "/v1/catalog/",
@@ -153,9 +153,9 @@ class PublishedServicesTest {
                 });
         registry.start();
         int port = registry.getAddress().getPort();
-        ControllerConfig input =
+        ControllerConfig baseConfig =
                 ConfigReader.parse(
-                        folder.resolve("in.yaml"),
+                        directory.resolve("in.yaml"),
                         """
                         agents: http://127.0.0.1:%d
                         data_dir: data
@@ -164,15 +164,15 @@ class PublishedServicesTest {
                         """
                                 .formatted(port));
         try {
-            assertThat(PublishedServices.ask(input).unpublishedServices())
+            assertThat(PublishedServices.fetch(baseConfig).unpublishedServices())
                     .containsExactly("n7: more than 1000 services have the tag public");
         } finally {
             registry.stop(0);
         }
     }
 
-    private static ControllerConfig complete(Map<String, Set<String>> listed) {
-        ControllerConfig input =
+    private static ControllerConfig withPublished(Map<String, Set<String>> listed) {
+        ControllerConfig baseConfig =
                 ConfigReader.parse(
                         Path.of("/etc/in.yaml"),
                         """
@@ -183,7 +183,7 @@ class PublishedServicesTest {
                           - {tag: public, frontend: web, host: "{name}.example.org", drain: 5m, tags: eu, backup: dc2, filter: a is empty}
                           - {tag: static, frontend: web, host: "{name}-static.example.org", backup: shop}
                         """);
-        return PublishedServices.complete(input, listed, Map.of("bad", "no"));
+        return PublishedServices.withPublished(baseConfig, listed, Map.of("bad", "no"));
     }
 
     private static List<String> keys(ControllerConfig config) {
@@ -194,8 +194,9 @@ class PublishedServicesTest {
     }
 
     @Test
-    void aServiceHasTheKeysOfTheRuleAndAHostOfItsName() {
-        List<ServiceConfig> services = complete(Map.of("shop", Set.of("public", "x"))).services();
+    void derivesSettingsFromRuleAndHostFromName() {
+        List<ServiceConfig> services =
+                withPublished(Map.of("shop", Set.of("public", "x"))).services();
         ServiceConfig shop = services.get(1);
         assertThat(shop.key()).isEqualTo("web:shop");
         assertThat(shop.routes().getFirst().keys()).containsExactly("shop.example.org/");
@@ -211,14 +212,14 @@ class PublishedServicesTest {
     }
 
     @Test
-    void nobodyTakesTheHostOfAnother() {
+    void rejectsServiceWhoseHostIsInUse() {
         Map<String, Set<String>> listed = new LinkedHashMap<>();
         for (String name : List.of("Blog", "blog", "own", "a-static", "bad")) {
             listed.put(name, Set.of("public"));
         }
         listed.put("a", Set.of("static"));
         listed.put("both", Set.of("public", "static"));
-        ControllerConfig config = complete(listed);
+        ControllerConfig config = withPublished(listed);
         assertThat(keys(config)).containsExactly("shop", "web:Blog", "web:a-static", "web:both");
         assertThat(config.unpublishedServices())
                 .containsExactly(
@@ -229,7 +230,7 @@ class PublishedServicesTest {
     }
 
     @Test
-    void namesThatNoHostHasAndTooManyAreLeftOut() {
+    void skipsInvalidNamesAndServicesOverLimit() {
         Map<String, Set<String>> listed = new LinkedHashMap<>();
         for (String name : List.of("a b", "-a", "a.b", "", "é", "x".repeat(64), "a{b}", "a\r\nb")) {
             listed.put(name, Set.of("static"));
@@ -237,7 +238,7 @@ class PublishedServicesTest {
         for (int number = 0; number < 10_000; number++) {
             listed.put("n" + number, Set.of("static"));
         }
-        ControllerConfig config = complete(listed);
+        ControllerConfig config = withPublished(listed);
         assertThat(keys(config)).hasSize(1 + 1000).contains("web:n999");
         assertThat(config.unpublishedServices())
                 .hasSize(20)

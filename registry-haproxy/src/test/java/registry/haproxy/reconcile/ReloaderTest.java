@@ -20,7 +20,7 @@ class ReloaderTest {
     private static final String TEXT =
             "defaults\n  timeout connect 1s\n  timeout client 1s\n  timeout server 1s\nlisten a\n  bind :1001\n";
 
-    @TempDir private Path folder;
+    @TempDir private Path directory;
     private final RecordingRuntimeApi worker =
             new RecordingRuntimeApi().reply("show info", "Pid: 7");
     private long now;
@@ -32,11 +32,11 @@ class ReloaderTest {
     private Reloader reloader;
 
     @BeforeEach
-    void begin() throws IOException {
-        Files.createDirectory(folder.resolve("run"));
+    void setUp() throws IOException {
+        Files.createDirectory(directory.resolve("run"));
         HaproxyConfig haproxy =
                 ConfigReader.parse(
-                                folder.resolve("in.yaml"),
+                                directory.resolve("in.yaml"),
                                 """
                                 data_dir: data
                                 haproxy: {config: haproxy.cfg, socket: run/ha.sock, binary: "%s"}
@@ -64,7 +64,7 @@ class ReloaderTest {
     }
 
     private void step(long version, String text, long loaded) throws IOException {
-        var config = new RenderedConfig(version, text, folder.resolve("state"), "1\n");
+        var config = new RenderedConfig(version, text, directory.resolve("state"), "1\n");
         reloader.step(config, null, loaded, worker.connect());
     }
 
@@ -79,58 +79,58 @@ class ReloaderTest {
      * container.
      */
     @Test
-    void aHaproxyThatDoesNotReadTheFileIsNotReloadedForEver() throws IOException {
+    void stopsRetryingWhenHaproxyDoesNotLoadFile() throws IOException {
         stepFor(Duration.ofSeconds(20));
         assertThat(requested).isEqualTo(3);
         assertThat(reloader.rejection())
-                .contains("did not load " + folder.resolve("haproxy.cfg"), "-f");
+                .contains("did not load " + directory.resolve("haproxy.cfg"), "-f");
     }
 
     /** Each failed load briefly keeps clients from connecting. */
     @Test
-    void aLoadThatFailsIsTriedLessAndLessOften() throws IOException {
+    void backsOffAfterFailedLoads() throws IOException {
         failing = true;
         stepFor(Duration.ofHours(1));
         assertThat(requested).isEqualTo(7);
         // A different version would fail on the same port, so it is not tried either.
         step(6, TEXT, 0);
         assertThat(requested).isEqualTo(7);
-        reloader.forgetRejection();
+        reloader.clearRejection();
         stepFor(Duration.ofSeconds(1));
         assertThat(requested).isEqualTo(8);
     }
 
     @Test
-    void whatNeverRanDoesNotReplaceTheLastGoodFile() throws IOException {
+    void keepsBackupWhenNewConfigurationNeverLoads() throws IOException {
         String good = "# set-var proc.cfgver int(1)\n";
-        Files.writeString(folder.resolve("haproxy.cfg"), good);
+        Files.writeString(directory.resolve("haproxy.cfg"), good);
         String next = TEXT + "# set-var proc.cfgver int(5)\n";
         while (requested < 4) {
             step(5, next, 1);
             now += Duration.ofMillis(100).toNanos();
         }
-        assertThat(folder.resolve("haproxy.cfg")).hasContent(next);
-        assertThat(folder.resolve("haproxy.cfg.good")).hasContent(good);
+        assertThat(directory.resolve("haproxy.cfg")).hasContent(next);
+        assertThat(directory.resolve("haproxy.cfg.good")).hasContent(good);
     }
 
     /** On Red Hat, for example, nothing creates /run/haproxy. */
     @Test
-    void aSocketWithoutItsDirectoryIsNotConfigured() throws IOException {
-        Files.delete(folder.resolve("run"));
+    void rejectsConfigurationWhenSocketDirectoryIsMissing() throws IOException {
+        Files.delete(directory.resolve("run"));
         stepFor(Duration.ofSeconds(1));
         assertThat(requested).isZero();
         assertThat(reloader.rejection())
-                .isEqualTo("haproxy.socket: directory does not exist: " + folder.resolve("run"));
+                .isEqualTo("haproxy.socket: directory does not exist: " + directory.resolve("run"));
     }
 
     @Test
-    void whatSomebodyElseWroteIsKeptBesideTheFile() throws IOException {
+    void backsUpManualEditBeforeOverwriting() throws IOException {
         step(5, TEXT, 5);
-        Path file = folder.resolve("haproxy.cfg");
+        Path file = directory.resolve("haproxy.cfg");
         Files.writeString(file, "# by hand\n");
         step(5, TEXT, 5);
         assertThat(file).hasContent(TEXT);
-        assertThat(folder.resolve("haproxy.cfg.edited")).hasContent("# by hand\n");
+        assertThat(directory.resolve("haproxy.cfg.edited")).hasContent("# by hand\n");
     }
 
     /**
@@ -138,7 +138,7 @@ class ReloaderTest {
      * respond.
      */
     @Test
-    void aSlowLoadIsNotALostReload() throws IOException {
+    void doesNotRetryDuringSlowLoad() throws IOException {
         slow = true;
         stepFor(Duration.ofSeconds(30));
         loading = false;

@@ -9,80 +9,81 @@ class ScheduleTest {
     private long now = Long.MAX_VALUE - 5;
     private final Schedule schedule = new Schedule(() -> now);
 
-    private void pass(Duration time) {
+    private void advance(Duration time) {
         now += time.toNanos();
     }
 
     @Test
-    void theServersAreLookedAtMoreOftenThanAll() {
+    void pollsServersMoreOftenThanFullPasses() {
         assertThat(schedule.isFullDue()).isTrue();
-        schedule.probeAfter(Schedule.FULL);
-        schedule.lookAtServersAfter(Schedule.SERVERS);
-        schedule.lookAtAllAfter(Schedule.FULL);
-        assertThat(schedule.pause()).isEqualTo(Schedule.SERVERS.toNanos());
-        pass(Schedule.SERVERS);
+        schedule.scheduleProbe(Schedule.FULL_PASS_INTERVAL);
+        schedule.scheduleServerPoll(Schedule.SERVER_POLL_INTERVAL);
+        schedule.scheduleFullPass(Schedule.FULL_PASS_INTERVAL);
+        assertThat(schedule.nanosUntilNextPass())
+                .isEqualTo(Schedule.SERVER_POLL_INTERVAL.toNanos());
+        advance(Schedule.SERVER_POLL_INTERVAL);
         assertThat(schedule.areServersDue()).isTrue();
         assertThat(schedule.isFullDue()).isFalse();
-        pass(Schedule.FULL);
+        advance(Schedule.FULL_PASS_INTERVAL);
         assertThat(schedule.isFullDue()).isTrue();
-        assertThat(schedule.pause()).isZero();
+        assertThat(schedule.nanosUntilNextPass()).isZero();
     }
 
     /** HAProxy responds to nothing else while it lists its servers. */
     @Test
-    void looksThatTakeLongAreFurtherApart() {
-        schedule.probeAfter(Duration.ofHours(1));
-        schedule.looked(Duration.ofMillis(30).toNanos());
-        schedule.lookAtServersAfter(Schedule.SERVERS);
-        schedule.lookAtAllAfter(Schedule.FULL);
-        assertThat(schedule.pause()).isEqualTo(Duration.ofMillis(1500).toNanos());
-        schedule.lookedLonger(Duration.ofSeconds(1).toNanos());
-        schedule.lookAtServersAfter(Schedule.SERVERS);
-        schedule.lookAtAllAfter(Schedule.FULL);
-        assertThat(schedule.pause()).isEqualTo(Duration.ofSeconds(3).toNanos());
-        schedule.lookAtAllSoon();
-        assertThat(schedule.pause()).isEqualTo(Schedule.RETRY.toNanos());
+    void pollsLessOftenWhenPollsAreSlow() {
+        schedule.scheduleProbe(Duration.ofHours(1));
+        schedule.recordPollTime(Duration.ofMillis(30).toNanos());
+        schedule.scheduleServerPoll(Schedule.SERVER_POLL_INTERVAL);
+        schedule.scheduleFullPass(Schedule.FULL_PASS_INTERVAL);
+        assertThat(schedule.nanosUntilNextPass()).isEqualTo(Duration.ofMillis(1500).toNanos());
+        schedule.addPollTime(Duration.ofSeconds(1).toNanos());
+        schedule.scheduleServerPoll(Schedule.SERVER_POLL_INTERVAL);
+        schedule.scheduleFullPass(Schedule.FULL_PASS_INTERVAL);
+        assertThat(schedule.nanosUntilNextPass()).isEqualTo(Duration.ofSeconds(3).toNanos());
+        schedule.scheduleFullPassSoon();
+        assertThat(schedule.nanosUntilNextPass()).isEqualTo(Schedule.RETRY_DELAY.toNanos());
     }
 
     @Test
-    void anotherInputIsFollowedAtOnceAndWaitsForAnswersAgain() {
-        schedule.lookAfter(Schedule.FULL);
-        pass(Duration.ofMillis(900));
-        schedule.replaced();
+    void configChangeTriggersFullPassAndRestartsRegistryWait() {
+        schedule.scheduleAll(Schedule.FULL_PASS_INTERVAL);
+        advance(Duration.ofMillis(900));
+        schedule.recordConfigChange();
         assertThat(schedule.isFullDue()).isTrue();
-        pass(Duration.ofSeconds(1));
+        advance(Duration.ofSeconds(1));
         assertThat(schedule.hasWaitedForRegistry(true)).isTrue();
         assertThat(schedule.hasWaitedForRegistry(false)).isFalse();
-        pass(Duration.ofSeconds(2));
+        advance(Duration.ofSeconds(2));
         assertThat(schedule.hasWaitedForRegistry(false)).isTrue();
     }
 
     @Test
-    void whatHaproxyGoesOnRefusingIsWorthOneReload() {
-        assertThat(schedule.takeReload("weight")).isFalse();
-        pass(Duration.ofSeconds(3));
-        assertThat(schedule.takeReload("weight")).isTrue();
-        pass(Duration.ofMinutes(9));
-        assertThat(schedule.takeReload("weight")).isFalse();
-        schedule.nothingRefused();
+    void persistentErrorTriggersOneReload() {
+        assertThat(schedule.tryStartReload("weight")).isFalse();
+        advance(Duration.ofSeconds(3));
+        assertThat(schedule.tryStartReload("weight")).isTrue();
+        advance(Duration.ofMinutes(9));
+        assertThat(schedule.tryStartReload("weight")).isFalse();
+        schedule.clearErrors();
     }
 
     @Test
     void fullPassesAreRareWhileIdleAndResumeWithTheFirstChange() {
-        schedule.lookAtAllLater();
-        pass(Schedule.FULL);
+        schedule.scheduleRegularFullPass();
+        advance(Schedule.FULL_PASS_INTERVAL);
         assertThat(schedule.isFullDue()).isTrue();
-        pass(Duration.ofSeconds(10));
-        schedule.noteComparison();
+        advance(Duration.ofSeconds(10));
+        schedule.recordComparison();
         assertThat(schedule.canSkipComparison()).isTrue();
-        schedule.lookAtAllLater();
-        pass(Schedule.FULL);
+        schedule.scheduleRegularFullPass();
+        advance(Schedule.FULL_PASS_INTERVAL);
         assertThat(schedule.isFullDue()).isFalse();
-        schedule.noteActivity();
-        pass(Schedule.SERVERS);
+        schedule.recordActivity();
+        advance(Schedule.SERVER_POLL_INTERVAL);
         assertThat(schedule.canSkipComparison()).isFalse();
         assertThat(schedule.isFullDue()).isTrue();
-        pass(Duration.ofSeconds(30));
+        advance(Duration.ofSeconds(30));
         assertThat(schedule.canSkipComparison()).isFalse();
     }
 }

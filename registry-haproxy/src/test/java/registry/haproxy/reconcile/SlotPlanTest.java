@@ -25,17 +25,17 @@ class SlotPlanTest {
     private static final ServiceConfig SLOTS = service("");
     private static final ServiceConfig DYNAMIC = service("servers: dynamic");
 
-    private static ServiceConfig service(String more) {
-        String text = "services:\n  web:\n    bind: :80\n    " + more + "\n";
+    private static ServiceConfig service(String extraSettings) {
+        String text = "services:\n  web:\n    bind: :80\n    " + extraSettings + "\n";
         return ConfigReader.parse(Path.of("/in.yaml"), text).services().getFirst();
     }
 
-    private static Endpoint endpoint(int last) {
-        return new Endpoint(InetAddress.ofLiteral("10.0.0." + last), 80);
+    private static Endpoint endpoint(int lastOctet) {
+        return new Endpoint(InetAddress.ofLiteral("10.0.0." + lastOctet), 80);
     }
 
-    private static DesiredServer member(int last) {
-        return new DesiredServer(endpoint(last), 1, false, "n1/w" + last);
+    private static DesiredServer instance(int lastOctet) {
+        return new DesiredServer(endpoint(lastOctet), 1, false, "n1/w" + lastOctet);
     }
 
     private static Slot unused(int number) {
@@ -46,35 +46,35 @@ class SlotPlanTest {
      * Returns a slot that is in service. The admin state 4 is left over from "disabled" in the
      * configuration.
      */
-    private static Slot ready(int number, int last) {
-        return new Slot(3, number, "srv" + number, endpoint(last), 4, 2, 1, 100, 0, 0);
+    private static Slot ready(int number, int lastOctet) {
+        return new Slot(3, number, "srv" + number, endpoint(lastOctet), 4, 2, 1, 100, 0, 0);
     }
 
-    private static Slot maintenance(int number, int last, long since) {
-        return new Slot(3, number, "srv" + number, endpoint(last), 5, 0, 1, since, 0, 0);
+    private static Slot maintenance(int number, int lastOctet, long since) {
+        return new Slot(3, number, "srv" + number, endpoint(lastOctet), 5, 0, 1, since, 0, 0);
     }
 
     private static SlotPlan plan(
-            List<DesiredServer> members, List<Slot> slots, String... connected) {
+            List<DesiredServer> instances, List<Slot> slots, String... connected) {
         return SlotPlan.of(
                 SLOTS,
                 "",
                 true,
                 Admission.IMMEDIATE,
-                members,
+                instances,
                 Set.of(endpoint(200)),
                 slots,
                 slot -> Set.of(connected).contains(slot.name()));
     }
 
     private static SlotPlan dynamic(
-            List<DesiredServer> members, List<Slot> slots, String... connected) {
+            List<DesiredServer> instances, List<Slot> slots, String... connected) {
         return SlotPlan.of(
                 DYNAMIC,
                 " check inter 500ms",
                 true,
                 Admission.IMMEDIATE,
-                members,
+                instances,
                 Set.of(),
                 slots,
                 slot -> Set.of(connected).contains(slot.name()));
@@ -91,24 +91,24 @@ class SlotPlanTest {
     }
 
     @Test
-    void nothingToDoIsNoCommand() {
-        assertThat(changes(plan(List.of(member(1)), List.of(ready(1, 1), unused(2))))).isEmpty();
+    void plansNothingWhenInSync() {
+        assertThat(changes(plan(List.of(instance(1)), List.of(ready(1, 1), unused(2))))).isEmpty();
     }
 
     @Test
-    void aNewMemberTakesAnUnusedSlot() {
-        SlotPlan plan = plan(List.of(member(1), member(2)), List.of(ready(1, 1), unused(2)));
-        assertThat(plan.outs()).isEmpty();
-        assertThat(commands(plan.ins()))
+    void assignsNewInstanceToUnusedSlot() {
+        SlotPlan plan = plan(List.of(instance(1), instance(2)), List.of(ready(1, 1), unused(2)));
+        assertThat(plan.removals()).isEmpty();
+        assertThat(commands(plan.additions()))
                 .containsExactly(
                         "set server web/srv2 addr 10.0.0.2 port 80",
                         "set server web/srv2 state ready");
     }
 
     @Test
-    void weightIsSetBeforeReady() {
+    void setsWeightBeforeEnablingServer() {
         DesiredServer heavy = new DesiredServer(endpoint(2), 20, false, "n1/w2");
-        assertThat(commands(plan(List.of(heavy), List.of(unused(1))).ins()))
+        assertThat(commands(plan(List.of(heavy), List.of(unused(1))).additions()))
                 .containsExactly(
                         "set server web/srv1 addr 10.0.0.2 port 80",
                         "set server web/srv1 weight 20",
@@ -116,102 +116,103 @@ class SlotPlanTest {
     }
 
     @Test
-    void whoIsGoneGoesOutAndKeepsItsAddress() {
-        SlotPlan plan = plan(List.of(member(1)), List.of(ready(1, 1), ready(2, 2)));
-        assertThat(commands(plan.outs())).containsExactly("set server web/srv2 state maint");
-        assertThat(plan.frees()).isEmpty();
+    void disablesRemovedInstanceButKeepsItsAddress() {
+        SlotPlan plan = plan(List.of(instance(1)), List.of(ready(1, 1), ready(2, 2)));
+        assertThat(commands(plan.removals())).containsExactly("set server web/srv2 state maint");
+        assertThat(plan.cleanups()).isEmpty();
     }
 
     @Test
-    void whoComesBackFindsItsSlot() {
-        SlotPlan plan = plan(List.of(member(2)), List.of(unused(1), maintenance(2, 2, 0)));
-        assertThat(commands(plan.ins())).containsExactly("set server web/srv2 state ready");
+    void returningInstanceReusesItsSlot() {
+        SlotPlan plan = plan(List.of(instance(2)), List.of(unused(1), maintenance(2, 2, 0)));
+        assertThat(commands(plan.additions())).containsExactly("set server web/srv2 state ready");
     }
 
     @Test
-    void aSlotIsFreedOnceNobodyIsConnected() {
+    void freesSlotWithoutConnections() {
         List<Slot> slots =
                 List.of(maintenance(1, 1, 5), maintenance(2, 2, 5), maintenance(3, 3, 1));
-        assertThat(commands(plan(List.of(), slots, "srv1").frees()))
+        assertThat(commands(plan(List.of(), slots, "srv1").cleanups()))
                 .containsExactly("set server web/srv2 addr 127.0.0.1 port 1");
     }
 
     @Test
-    void connectionsEndAfterTheDrainTime() {
-        assertThat(commands(plan(List.of(), List.of(maintenance(1, 1, 31)), "srv1").frees()))
+    void closesConnectionsAfterDrainTime() {
+        assertThat(commands(plan(List.of(), List.of(maintenance(1, 1, 31)), "srv1").cleanups()))
                 .containsExactly("shutdown sessions server web/srv1");
     }
 
     @Test
-    void aSlotWithConnectionsIsNotGivenToAnother() {
-        SlotPlan plan = plan(List.of(member(9)), List.of(maintenance(1, 1, 5)), "srv1");
-        assertThat(plan.ins()).isEmpty();
-        assertThat(plan.unplaced()).containsExactly(member(9));
+    void doesNotReuseSlotWithConnections() {
+        SlotPlan plan = plan(List.of(instance(9)), List.of(maintenance(1, 1, 5)), "srv1");
+        assertThat(plan.additions()).isEmpty();
+        assertThat(plan.unplaced()).containsExactly(instance(9));
     }
 
     @Test
-    void theSlotLeftFirstIsReusedFirst() {
+    void reusesLongestIdleSlotFirst() {
         SlotPlan plan =
-                plan(List.of(member(9)), List.of(maintenance(1, 1, 0), maintenance(2, 2, 1)));
-        assertThat(commands(plan.ins())).startsWith("set server web/srv2 addr 10.0.0.9 port 80");
+                plan(List.of(instance(9)), List.of(maintenance(1, 1, 0), maintenance(2, 2, 1)));
+        assertThat(commands(plan.additions()))
+                .startsWith("set server web/srv2 addr 10.0.0.9 port 80");
         assertThat(plan.unplaced()).isEmpty();
     }
 
     @Test
-    void maintenanceOfAMemberDrainsAndBack() {
+    void drainsInstanceDuringMaintenanceAndRestoresIt() {
         DesiredServer draining = new DesiredServer(endpoint(1), 1, true, "n1/w1");
-        assertThat(commands(plan(List.of(draining), List.of(ready(1, 1))).outs()))
+        assertThat(commands(plan(List.of(draining), List.of(ready(1, 1))).removals()))
                 .containsExactly("set server web/srv1 state drain");
         Slot drained = new Slot(3, 1, "srv1", endpoint(1), 12, 2, 1, 5, 0, 0);
         assertThat(changes(plan(List.of(draining), List.of(drained)))).isEmpty();
-        assertThat(commands(plan(List.of(member(1)), List.of(drained)).ins()))
+        assertThat(commands(plan(List.of(instance(1)), List.of(drained)).additions()))
                 .containsExactly("set server web/srv1 state ready");
     }
 
     @Test
-    void twoSlotsForOneMemberBecomeOne() {
+    void disablesDuplicateSlot() {
         SlotPlan plan =
-                plan(List.of(member(1)), List.of(maintenance(1, 1, 9), ready(2, 1), ready(3, 1)));
-        assertThat(commands(plan.outs())).containsExactly("set server web/srv3 state maint");
-        assertThat(plan.ins()).isEmpty();
+                plan(List.of(instance(1)), List.of(maintenance(1, 1, 9), ready(2, 1), ready(3, 1)));
+        assertThat(commands(plan.removals())).containsExactly("set server web/srv3 state maint");
+        assertThat(plan.additions()).isEmpty();
     }
 
     @Test
-    void anUnusedSlotThatSomebodyEnabledGoesOut() {
+    void disablesManuallyEnabledUnusedSlot() {
         Slot enabled = new Slot(3, 1, "srv1", Endpoint.UNUSED, 4, 2, 1, 9, 0, 0);
-        assertThat(commands(plan(List.of(), List.of(enabled)).outs()))
+        assertThat(commands(plan(List.of(), List.of(enabled)).removals()))
                 .containsExactly("set server web/srv1 state maint");
     }
 
     /** With removals first, 1 of 900 requests found no server in between. */
     @Test
-    void theLastOneThatServesWaitsForItsSuccessor() {
-        SlotPlan plan = plan(List.of(member(2)), List.of(ready(1, 1), unused(2)));
-        assertThat(plan.outs()).isEmpty();
-        assertThat(commands(plan.ins()))
+    void disablesLastServerAfterEnablingReplacement() {
+        SlotPlan plan = plan(List.of(instance(2)), List.of(ready(1, 1), unused(2)));
+        assertThat(plan.removals()).isEmpty();
+        assertThat(commands(plan.additions()))
                 .containsExactly(
                         "set server web/srv2 addr 10.0.0.2 port 80",
                         "set server web/srv2 state ready",
                         "set server web/srv1 state maint");
-        List<DesiredServer> two = List.of(member(2), member(3));
-        assertThat(commands(plan(two, List.of(ready(1, 1), ready(3, 3), unused(2))).outs()))
+        List<DesiredServer> two = List.of(instance(2), instance(3));
+        assertThat(commands(plan(two, List.of(ready(1, 1), ready(3, 3), unused(2))).removals()))
                 .containsExactly("set server web/srv1 state maint");
         // If there are too few free slots, removals come first to make room.
-        assertThat(commands(plan(two, List.of(ready(1, 1), unused(2))).outs()))
+        assertThat(commands(plan(two, List.of(ready(1, 1), unused(2))).removals()))
                 .containsExactly("set server web/srv1 state maint");
     }
 
     @Test
-    void whoHasHadItsTimeToDrainIsCutAtOnce() {
-        assertThat(commands(plan(List.of(), List.of(maintenance(1, 200, 0)), "srv1").frees()))
+    void closesConnectionsOfExpiredInstanceImmediately() {
+        assertThat(commands(plan(List.of(), List.of(maintenance(1, 200, 0)), "srv1").cleanups()))
                 .containsExactly("shutdown sessions server web/srv1");
     }
 
     /** HAProxy 2.6 never sends traffic to a server that was added with "enabled". */
     @Test
-    void aDynamicServerIsAddedWithAllItsOptions() {
-        SlotPlan plan = dynamic(List.of(member(1), member(2)), List.of(ready(1, 1)));
-        assertThat(commands(plan.ins()))
+    void addsDynamicServerWithAllOptions() {
+        SlotPlan plan = dynamic(List.of(instance(1), instance(2)), List.of(ready(1, 1)));
+        assertThat(commands(plan.additions()))
                 .containsExactly(
                         "add server web/n1:w2 10.0.0.2:80 id 65537 weight 1 check inter 500ms",
                         "enable health web/n1:w2",
@@ -223,43 +224,45 @@ class SlotPlanTest {
      * In a rolling update, the instance gets a new port while its old server still has connections.
      */
     @Test
-    void aNameThatIsTakenGetsANumber() {
+    void addsSuffixWhenServerNameIsInUse() {
         Slot old = new Slot(3, 70_000, "n1:w2", endpoint(7), 1, 0, 1, 9, 0, 0);
-        assertThat(commands(dynamic(List.of(member(2)), List.of(old), "n1:w2").ins()).getFirst())
+        assertThat(
+                        commands(dynamic(List.of(instance(2)), List.of(old), "n1:w2").additions())
+                                .getFirst())
                 .startsWith("add server web/n1:w2.2 10.0.0.2:80 id 70001 ");
     }
 
     @Test
-    void anAgentDecidesUnlessTheMemberDrains() {
-        Slot led = new Slot(3, 1, "srv1", endpoint(1), 8, 2, 50, 5, 0, 0x16);
-        assertThat(changes(plan(List.of(member(1)), List.of(led)))).isEmpty();
+    void agentCheckControlsServerUnlessDraining() {
+        Slot agentEnabled = new Slot(3, 1, "srv1", endpoint(1), 8, 2, 50, 5, 0, 0x16);
+        assertThat(changes(plan(List.of(instance(1)), List.of(agentEnabled)))).isEmpty();
         DesiredServer draining = new DesiredServer(endpoint(1), 1, true, "n1/w1");
-        assertThat(commands(plan(List.of(draining), List.of(led)).outs()))
+        assertThat(commands(plan(List.of(draining), List.of(agentEnabled)).removals()))
                 .containsExactly("disable agent web/srv1", "set server web/srv1 state drain");
-        Slot ours = new Slot(3, 1, "srv1", endpoint(1), 8, 2, 50, 5, 0, 0x12);
-        assertThat(changes(plan(List.of(draining), List.of(ours)))).isEmpty();
-        assertThat(commands(plan(List.of(member(1)), List.of(ours)).ins()))
+        Slot agentDisabled = new Slot(3, 1, "srv1", endpoint(1), 8, 2, 50, 5, 0, 0x12);
+        assertThat(changes(plan(List.of(draining), List.of(agentDisabled)))).isEmpty();
+        assertThat(commands(plan(List.of(instance(1)), List.of(agentDisabled)).additions()))
                 .containsExactly("enable agent web/srv1", "set server web/srv1 state ready");
         Slot unused = new Slot(3, 1, "srv1", Endpoint.UNUSED, 5, 0, 1, 5, 0, 0x16);
-        assertThat(commands(plan(List.of(), List.of(unused)).outs()))
+        assertThat(commands(plan(List.of(), List.of(unused)).removals()))
                 .containsExactly("disable agent web/srv1", "set server web/srv1 state maint");
     }
 
     @Test
-    void aDynamicServerIsDeletedOnceNobodyIsConnected() {
+    void deletesDynamicServerWithoutConnections() {
         List<Slot> slots =
                 List.of(ready(1, 1), maintenance(2, 2, 5), maintenance(3, 3, 5), unused(4));
         SlotPlan plan = dynamic(List.of(), slots, "srv2");
-        assertThat(commands(plan.outs())).containsExactly("set server web/srv1 state maint");
-        assertThat(commands(plan.frees()))
+        assertThat(commands(plan.removals())).containsExactly("set server web/srv1 state maint");
+        assertThat(commands(plan.cleanups()))
                 .containsExactlyInAnyOrder("del server web/srv3", "del server web/srv4");
     }
 
     @Test
-    void aDynamicServerThatComesBackIsNotAddedTwice() {
-        SlotPlan plan = dynamic(List.of(member(2)), List.of(maintenance(2, 2, 5)));
-        assertThat(commands(plan.ins())).containsExactly("set server web/srv2 state ready");
-        assertThat(plan.frees()).isEmpty();
+    void doesNotAddReturningDynamicServerTwice() {
+        SlotPlan plan = dynamic(List.of(instance(2)), List.of(maintenance(2, 2, 5)));
+        assertThat(commands(plan.additions())).containsExactly("set server web/srv2 state ready");
+        assertThat(plan.cleanups()).isEmpty();
     }
 
     /**
@@ -267,7 +270,7 @@ class SlotPlanTest {
      * reusing a slot that has connections.
      */
     @Test
-    void anyStateIsRightAfterOnePlan() {
+    void convergesFromRandomStateInOnePlan() {
         long seed = Long.getLong("registry.seed", 1);
         var random = new SplittableRandom(seed);
         for (int round = 0; round < 2000; round++) {
@@ -275,15 +278,15 @@ class SlotPlanTest {
             Set<String> connected = new HashSet<>();
             int count = random.nextInt(1, 12);
             for (int number = 1; number <= count; number++) {
-                int last = random.nextInt(1, 10);
+                int lastOctet = random.nextInt(1, 10);
                 int admin = new int[] {0, 4, 1, 5, 8, 12, 0x20}[random.nextInt(7)];
-                Endpoint at = random.nextInt(3) == 0 ? Endpoint.UNUSED : endpoint(last);
+                Endpoint address = random.nextInt(3) == 0 ? Endpoint.UNUSED : endpoint(lastOctet);
                 slots.add(
                         new Slot(
                                 3,
                                 number,
                                 "srv" + number,
-                                at,
+                                address,
                                 admin,
                                 2,
                                 random.nextInt(3),
@@ -294,21 +297,22 @@ class SlotPlanTest {
                     connected.add("srv" + number);
                 }
             }
-            List<DesiredServer> members = new ArrayList<>();
-            for (int last = 1; last < 10; last++) {
+            List<DesiredServer> instances = new ArrayList<>();
+            for (int lastOctet = 1; lastOctet < 10; lastOctet++) {
                 if (random.nextBoolean()) {
-                    members.add(
+                    instances.add(
                             new DesiredServer(
-                                    endpoint(last),
+                                    endpoint(lastOctet),
                                     random.nextInt(3),
                                     random.nextInt(4) == 0,
-                                    "n1/w" + last));
+                                    "n1/w" + lastOctet));
                 }
             }
-            SlotPlan plan = plan(members, slots, connected.toArray(String[]::new));
-            List<Slot> after = played(slots, plan, connected, "seed " + seed);
+            SlotPlan plan = plan(instances, slots, connected.toArray(String[]::new));
+            List<Slot> after = simulate(slots, plan, connected, "seed " + seed);
             Map<Endpoint, DesiredServer> expected = new HashMap<>();
-            members.forEach(desiredServer -> expected.put(desiredServer.endpoint(), desiredServer));
+            instances.forEach(
+                    desiredServer -> expected.put(desiredServer.endpoint(), desiredServer));
             plan.unplaced().forEach(desiredServer -> expected.remove(desiredServer.endpoint()));
             List<Slot> serving = after.stream().filter(Slot::isInService).toList();
             assertThat(serving)
@@ -327,7 +331,7 @@ class SlotPlanTest {
             // Unplaced instances may get the slots that this plan frees, so only complete plans
             // must converge.
             if (plan.unplaced().isEmpty()) {
-                assertThat(plan(members, after, connected.toArray(String[]::new)).ins())
+                assertThat(plan(instances, after, connected.toArray(String[]::new)).additions())
                         .as("seed %d", seed)
                         .isEmpty();
             }
@@ -335,29 +339,29 @@ class SlotPlanTest {
     }
 
     /** Simulates HAProxy, and returns the slots after the plan has been applied. */
-    private static List<Slot> played(
+    private static List<Slot> simulate(
             List<Slot> slots, SlotPlan plan, Set<String> connected, String seed) {
-        Map<String, Slot> now = new LinkedHashMap<>();
-        slots.forEach(slot -> now.put(slot.name(), slot));
+        Map<String, Slot> byName = new LinkedHashMap<>();
+        slots.forEach(slot -> byName.put(slot.name(), slot));
         for (String command : commands(changes(plan))) {
             String[] words = command.split("[ /]");
             if (words[0].equals("set")) {
-                Slot slot = now.get(words[3]);
-                now.put(slot.name(), played(slot, words, connected, seed));
+                Slot slot = byName.get(words[3]);
+                byName.put(slot.name(), simulate(slot, words, connected, seed));
             }
         }
-        return List.copyOf(now.values());
+        return List.copyOf(byName.values());
     }
 
-    private static Slot played(Slot slot, String[] words, Set<String> connected, String seed) {
-        Endpoint at = slot.endpoint();
+    private static Slot simulate(Slot slot, String[] words, Set<String> connected, String seed) {
+        Endpoint address = slot.endpoint();
         int admin = slot.admin();
         int weight = slot.weight();
         switch (words[4]) {
             case "addr" -> {
                 assertThat(slot.isInService()).as(seed).isFalse();
                 assertThat(slot.isUnused() || !connected.contains(slot.name())).as(seed).isTrue();
-                at = new Endpoint(InetAddress.ofLiteral(words[5]), Integer.parseInt(words[7]));
+                address = new Endpoint(InetAddress.ofLiteral(words[5]), Integer.parseInt(words[7]));
             }
             case "weight" -> weight = Integer.parseInt(words[5]);
             default ->
@@ -373,7 +377,7 @@ class SlotPlanTest {
                 slot.backendId(),
                 slot.id(),
                 slot.name(),
-                at,
+                address,
                 admin,
                 slot.operational(),
                 weight,

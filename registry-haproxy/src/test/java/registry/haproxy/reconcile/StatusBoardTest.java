@@ -39,75 +39,75 @@ import registry.haproxy.runtime.ErrorRateTracker;
 import registry.haproxy.runtime.Slot;
 
 class StatusBoardTest {
-    @TempDir private Path folder;
-    private final ErrorRateTracker failed = new ErrorRateTracker();
+    @TempDir private Path directory;
+    private final ErrorRateTracker errorRates = new ErrorRateTracker();
 
     private ControllerConfig config(int port) {
         return ConfigReader.parse(
-                folder.resolve("in.yaml"),
+                directory.resolve("in.yaml"),
                 "agents: [http://127.0.0.1:%d]\ndata_dir: data\nservices: {web: {bind: ':80'}}\n"
                         .formatted(port));
     }
 
-    private static Endpoint endpoint(int last) {
-        return new Endpoint(InetAddress.ofLiteral("10.0.0." + last), 80);
+    private static Endpoint endpoint(int lastOctet) {
+        return new Endpoint(InetAddress.ofLiteral("10.0.0." + lastOctet), 80);
     }
 
-    private static Slot slot(int number, int last, int admin, int operational, int check) {
+    private static Slot slot(int number, int lastOctet, int admin, int operational, int check) {
         return new Slot(
-                3, number, "srv" + number, endpoint(last), admin, operational, 1, 9, check, 0);
+                3, number, "srv" + number, endpoint(lastOctet), admin, operational, 1, 9, check, 0);
     }
 
-    private ObjectNode report(ControllerConfig config, int members, List<Slot> slots) {
-        var desired = new DesiredState(folder.resolve("last-good.json"), Clock.systemUTC());
+    private ObjectNode report(ControllerConfig config, int instanceCount, List<Slot> slots) {
+        var desired = new DesiredState(directory.resolve("last-good.json"), Clock.systemUTC());
         var servers = new ArrayList<DesiredServer>();
-        for (int last = 1; last <= members; last++) {
-            servers.add(new DesiredServer(endpoint(last), 1, false, "n" + last + "/web"));
+        for (int lastOctet = 1; lastOctet <= instanceCount; lastOctet++) {
+            servers.add(new DesiredServer(endpoint(lastOctet), 1, false, "n" + lastOctet + "/web"));
         }
-        var answer =
+        var response =
                 new HealthResponse(
                         servers,
                         Set.of(),
                         Set.of(),
                         Set.of(),
                         List.of(new SkippedInstance("n0/web", "no address")));
-        desired.answered(config.services().getFirst(), answer, 1);
+        desired.applyResponse(config.services().getFirst(), response, 1);
         ServiceConfig web = config.services().getFirst();
         ObjectNode status = Json.mapper().createObjectNode().put("inSync", false);
-        status.putArray("services").add(StatusBoard.of(web, desired.view(web), slots, failed));
+        status.putArray("services").add(StatusBoard.of(web, desired.view(web), slots, errorRates));
         return ReportPublisher.bounded(status);
     }
 
     @Test
-    void requestsThatFailAreCountedWhateverTheChecksSay() throws IOException {
+    void countsFailedRequestsEvenWhenChecksPass() throws IOException {
         List<Slot> slots = List.of(slot(1, 1, 0, 2, 6), slot(2, 2, 0, 2, 6));
         // Both servers respond at first. Then the first returns errors and the second stops
         // responding.
-        failed(0, "web,srv1,50,50,0 web,srv2,50,50,0 web,BACKEND,100,100,0");
+        sampleCounters(0, "web,srv1,50,50,0 web,srv2,50,50,0 web,BACKEND,100,100,0");
         assertThat(report(config(1), 2, slots).at("/services/0/failedPercent").asInt()).isZero();
-        failed(4, "web,srv1,70,70,20 web,srv2,70,50,0 web,BACKEND,140,120,20");
+        sampleCounters(4, "web,srv1,70,70,20 web,srv2,70,50,0 web,BACKEND,140,120,20");
         JsonNode web = report(config(1), 2, slots).at("/services/0");
         assertThat(web.path("failedPercent").asInt()).isEqualTo(50);
         assertThat(web.path("failingServers").toString()).isEqualTo("[\"n1/web\"]");
-        failed(10, "web,srv1,90,90,40 web,srv2,90,50,0 web,BACKEND,180,140,40");
+        sampleCounters(10, "web,srv1,90,90,40 web,srv2,90,50,0 web,BACKEND,180,140,40");
         web = report(config(1), 2, slots).at("/services/0");
         assertThat(web.path("failedPercent").asInt()).isEqualTo(100);
         assertThat(web.path("failingServers").toString()).isEqualTo("[\"n1/web\",\"n2/web\"]");
         // A reload resets the counters.
-        failed(11, "web,srv1,1,1,0 web,srv2,1,1,0 web,BACKEND,2,2,0");
+        sampleCounters(11, "web,srv1,1,1,0 web,srv2,1,1,0 web,BACKEND,2,2,0");
         assertThat(report(config(1), 2, slots).at("/services/0/failedPercent").asInt()).isZero();
     }
 
     /** Feeds the tracker HAProxy's session, request and error counters at the given time. */
-    private void failed(int seconds, String rows) throws IOException {
+    private void sampleCounters(int seconds, String rows) throws IOException {
         String reply = "# pxname,svname,stot,req_tot,hrsp_5xx\n" + rows.replace(' ', '\n');
-        failed.look(
+        errorRates.sample(
                 new RecordingRuntimeApi().reply("show stat -1 6 -1", reply).connect(),
                 SECONDS.toNanos(seconds));
     }
 
     @Test
-    void eachServerWithWhichHaproxyDiffersIsNamed() {
+    void listsEachDifferenceFromCatalog() {
         List<Slot> slots =
                 List.of(
                         slot(1, 1, 0, 2, 6),
@@ -123,14 +123,17 @@ class StatusBoardTest {
                         """
                                 .strip());
         assertThat(web.path("differences"))
-                .extracting(one -> one.path("server").asText() + " " + one.path("state").asText())
+                .extracting(difference ->
+                        difference.path("server").asText()
+                                + " "
+                                + difference.path("state").asText())
                 .containsExactly("n2/web down", "n4/web missing", "srv5 extra", "n0/web skipped");
         assertThat(web.path("differences").path(0).path("reason").asText())
                 .isEqualTo("connection failed");
     }
 
     @Test
-    void certificatesThatExpireSoonAreFound() throws IOException {
+    void findsExpiringCertificates() throws IOException {
         var haproxy =
                 new RecordingRuntimeApi()
                         .reply("show ssl cert", "# filename\n/a.pem\n/b.pem\n")
@@ -139,43 +142,43 @@ class StatusBoardTest {
                                 "Status: Used\nnotAfter: Dec  4 04:59:22 2026 GMT")
                         .reply("show ssl cert /b.pem", "notAfter: Dec 24 04:59:22 2026 GMT");
         Instant end = Instant.parse("2026-12-04T04:59:22Z");
-        assertThat(Certificates.endingBefore(end.plusSeconds(1), haproxy.connect()))
+        assertThat(Certificates.expiringBefore(end.plusSeconds(1), haproxy.connect()))
                 .isEqualTo(Map.of("/a.pem", end));
     }
 
     @Test
-    void itIsBounded() {
+    void truncatesLongListOfDifferences() {
         JsonNode web = report(config(1), 200, List.of()).path("services").path(0);
         assertThat(web.path("differences")).hasSize(20);
         assertThat(web.path("omittedDifferences").asInt()).isEqualTo(181);
     }
 
     /** A fake registry that supports only sessions and key/value writes. */
-    private static final class Store implements AutoCloseable {
+    private static final class FakeRegistry implements AutoCloseable {
         private final HttpServer server;
         private final Map<String, String> values = new ConcurrentHashMap<>();
         private final Map<String, String> holders = new ConcurrentHashMap<>();
         private final AtomicInteger sessions = new AtomicInteger();
 
-        Store() throws IOException {
+        FakeRegistry() throws IOException {
             server =
                     HttpServer.create(
                             new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-            server.createContext("/v1/", this::answer);
+            server.createContext("/v1/", this::handle);
             server.start();
         }
 
-        private void answer(HttpExchange exchange) throws IOException {
+        private void handle(HttpExchange exchange) throws IOException {
             String path = exchange.getRequestURI().getPath();
             String body = new String(exchange.getRequestBody().readAllBytes(), UTF_8);
-            String last = path.substring(path.lastIndexOf('/') + 1);
-            String answer = "true";
+            String lastSegment = path.substring(path.lastIndexOf('/') + 1);
+            String response = "true";
             if (path.equals("/v1/session/create")) {
-                answer = "{\"ID\":\"s" + sessions.incrementAndGet() + "\"}";
+                response = "{\"ID\":\"s" + sessions.incrementAndGet() + "\"}";
             } else if (path.startsWith("/v1/session/info/")) {
-                answer = "[{\"Node\":\"lb1\"}]";
+                response = "[{\"Node\":\"lb1\"}]";
             } else if (path.startsWith("/v1/session/destroy/")) {
-                holders.entrySet().removeIf(held -> held.getValue().equals(last));
+                holders.entrySet().removeIf(held -> held.getValue().equals(lastSegment));
             } else if (exchange.getRequestMethod().equals("DELETE")) {
                 values.remove(path);
             } else {
@@ -183,11 +186,11 @@ class StatusBoardTest {
                 if (holders.computeIfAbsent(path, free -> session).equals(session)) {
                     values.put(path, body);
                 } else {
-                    answer = "false";
+                    response = "false";
                 }
             }
-            exchange.sendResponseHeaders(200, answer.length());
-            exchange.getResponseBody().write(answer.getBytes(UTF_8));
+            exchange.sendResponseHeaders(200, response.length());
+            exchange.getResponseBody().write(response.getBytes(UTF_8));
             exchange.close();
         }
 
@@ -198,8 +201,8 @@ class StatusBoardTest {
     }
 
     @Test
-    void itStandsInTheRegistryAndIsHeldAsLongAsTheCompanionRuns() throws Exception {
-        try (var store = new Store()) {
+    void publishesReportAndHoldsKeyUntilWithdrawn() throws Exception {
+        try (var store = new FakeRegistry()) {
             ControllerConfig config = config(store.server.getAddress().getPort());
             String key = "/v1/kv/registry-haproxy/lb1" + config.dataDir();
             var publisher =

@@ -22,7 +22,7 @@ class ServerStateParserTest {
         "3 a 2 srv2 10.0.0.1 2 0 1 9 81 6 0, false",
         "3 a 2 srv2 10.0.0.1 2 0 1 9 80 8 0, false"
     })
-    void fingerprintIgnoresOnlyThePassingOfTime(String row, boolean isSame) {
+    void fingerprintIgnoresOnlyElapsedTime(String row, boolean isSame) {
         assertThat(fingerprint(row) == fingerprint("3 a 2 srv2 10.0.0.1 2 0 1 9 80 6 0"))
                 .isEqualTo(isSame);
     }

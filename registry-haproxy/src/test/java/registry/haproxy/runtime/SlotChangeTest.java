@@ -28,7 +28,7 @@ class SlotChangeTest {
                     false | Invalid addr 'localhost' by 'stats socket command'
                     false | No such server.
                     """)
-    void anAddressIsTaken(boolean taken, String reply) throws IOException {
+    void succeedsOnlyWhenReplyConfirmsAddress(boolean accepted, String reply) throws IOException {
         var endpoint = new Endpoint(InetAddress.ofLiteral("10.0.0.2"), 80);
         var slot =
                 new Slot(
@@ -46,6 +46,6 @@ class SlotChangeTest {
                 new RecordingRuntimeApi().reply("set server web/srv1 addr 10.0.0.2 port 80", reply);
         SlotChange change =
                 SlotChange.serve("web", slot, new DesiredServer(endpoint, 1, false, "n/x"), false);
-        assertThat(change.apply(haproxy.connect()) == null).isEqualTo(taken);
+        assertThat(change.apply(haproxy.connect()) == null).isEqualTo(accepted);
     }
 }

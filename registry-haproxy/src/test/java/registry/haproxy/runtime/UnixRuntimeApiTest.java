@@ -23,13 +23,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests against a fake socket that imitates HAProxy's failure modes. */
 class UnixRuntimeApiTest {
-    @TempDir private Path folder;
+    @TempDir private Path directory;
     @AutoClose private ServerSocketChannel server;
     private Path socket;
 
     @BeforeEach
-    void begin() throws IOException {
-        socket = folder.resolve("s");
+    void setUp() throws IOException {
+        socket = directory.resolve("s");
         server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
         server.bind(UnixDomainSocketAddress.of(socket), 1);
     }
@@ -41,14 +41,14 @@ class UnixRuntimeApiTest {
     /**
      * Accepts one client and sends it the next reply after each command, whatever the command is.
      */
-    private void talk(String... pieces) {
+    private void serveReplies(String... replies) {
         Thread.ofVirtual()
                 .start(() -> {
                     try (SocketChannel client = server.accept()) {
-                        for (String piece : pieces) {
+                        for (String reply : replies) {
                             client.read(ByteBuffer.allocate(1000));
                             client.write(
-                                    ByteBuffer.wrap(piece.getBytes(StandardCharsets.US_ASCII)));
+                                    ByteBuffer.wrap(reply.getBytes(StandardCharsets.US_ASCII)));
                         }
                     } catch (IOException e) {
                         // The test has finished and closed the socket.
@@ -57,8 +57,8 @@ class UnixRuntimeApiTest {
     }
 
     @Test
-    void repliesEndAtThePrompt() throws IOException {
-        talk("\n> ", "a > b\n> c\n\n> ", "\n> ");
+    void readsReplyUpToPrompt() throws IOException {
+        serveReplies("\n> ", "a > b\n> c\n\n> ", "\n> ");
         try (RuntimeApi.Session session = api().connect()) {
             assertThat(session.send("one")).isEqualTo("a > b\n> c");
             assertThat(session.send("two")).isEmpty();
@@ -66,8 +66,8 @@ class UnixRuntimeApiTest {
     }
 
     @Test
-    void aHangUpIsAnError() throws IOException {
-        talk("\n> ", "half");
+    void failsWhenConnectionIsClosed() throws IOException {
+        serveReplies("\n> ", "half");
         try (RuntimeApi.Session session = api().connect()) {
             assertThatThrownBy(() -> session.send("one"))
                     .hasMessageContaining("closed the connection during \"one\"");
@@ -75,7 +75,7 @@ class UnixRuntimeApiTest {
     }
 
     @Test
-    void silenceIsAnError() {
+    void failsWhenReadTimesOut() {
         assertThatThrownBy(() -> api().connect()).hasMessageContaining("is not responding");
     }
 
@@ -84,7 +84,7 @@ class UnixRuntimeApiTest {
      * block forever.
      */
     @Test
-    void aFullQueueIsAnError() throws IOException {
+    void failsWhenAcceptBacklogIsFull() throws IOException {
         List<SocketChannel> waiting = new ArrayList<>();
         try {
             for (int client = 0; client < 8; client++) {
@@ -107,8 +107,8 @@ class UnixRuntimeApiTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"a;b", "a\nb", "a\rb", "a\u0000", "é"})
-    void whatIsMoreThanOneCommandIsNeverSent(String command) throws IOException {
-        talk("\n> ");
+    void rejectsCommandWithUnsafeCharacters(String command) throws IOException {
+        serveReplies("\n> ");
         try (RuntimeApi.Session session = api().connect()) {
             assertThatThrownBy(() -> session.send(command))
                     .isInstanceOf(IllegalArgumentException.class);

@@ -86,7 +86,7 @@ public final class AclCache {
         this.downPolicy = config.acl().downPolicy();
         this.executor = executor;
         this.decided = config.node().server() || config.acl().server().enabled();
-        this.on = config.acl().server().enabled() || !decided && own.areNeeded();
+        this.on = config.acl().server().enabled() || !decided && own.isAclEnabled();
         String node = config.node().name();
         this.recovery =
                 new Authorizer(
@@ -135,7 +135,7 @@ public final class AclCache {
     private void turn(boolean now) {
         if (on != now) {
             on = now;
-            own.setNeeded(now);
+            own.setAclEnabled(now);
         }
     }
 

@@ -34,11 +34,11 @@ import registry.rpc.encryption.Keyring;
 
 class GossipSocketsTest {
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
-    private static final String ONE = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
-    private static final String TWO = "i0P+gFTkLPg0h53eNYjydg==";
+    private static final String KEY_ONE = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
+    private static final String KEY_TWO = "i0P+gFTkLPg0h53eNYjydg==";
 
     /** The JGroups connection header: cookie, version, address length and address. */
-    private static final byte[] GREETING =
+    private static final byte[] CONNECTION_HEADER =
             ByteBuffer.allocate(15)
                     .put("bela".getBytes(US_ASCII))
                     .putShort((short) 5)
@@ -46,7 +46,7 @@ class GossipSocketsTest {
                     .put(new byte[] {4, 127, 0, 0, 1, 1, 2})
                     .array();
 
-    private static final Duration PATIENCE = Duration.ofSeconds(1);
+    private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(1);
 
     private final Deque<AutoCloseable> opened = new ConcurrentLinkedDeque<>();
 
@@ -57,7 +57,7 @@ class GossipSocketsTest {
         }
     }
 
-    private static Keyring ring(String key, IpNetwork... allowed) throws IOException {
+    private static Keyring keyring(String key, IpNetwork... allowed) throws IOException {
         return Keyring.of(
                 new Keyring.Config(key, true, true, false, false, List.of(allowed)), null);
     }
@@ -65,18 +65,18 @@ class GossipSocketsTest {
     /** A listening member that records the connections that it admits. */
     private final class Host {
         final GossipSockets sockets;
-        final ServerSocket door;
+        final ServerSocket serverSocket;
         final BlockingQueue<Socket> admitted = new LinkedBlockingQueue<>();
 
         Host(Keyring ring) throws IOException {
-            sockets = new GossipSockets(ring, PATIENCE);
-            door = sockets.createServerSocket("test");
-            door.bind(new InetSocketAddress(LOOPBACK, 0));
-            opened.push(door);
+            sockets = new GossipSockets(ring, HANDSHAKE_TIMEOUT);
+            serverSocket = sockets.createServerSocket("test");
+            serverSocket.bind(new InetSocketAddress(LOOPBACK, 0));
+            opened.push(serverSocket);
             Thread.startVirtualThread(() -> {
                 try {
                     while (true) {
-                        admitted.add(door.accept());
+                        admitted.add(serverSocket.accept());
                     }
                 } catch (IOException closed) {
                     // The server socket was closed at the end of the test.
@@ -84,8 +84,8 @@ class GossipSocketsTest {
             });
         }
 
-        InetSocketAddress at() {
-            return (InetSocketAddress) door.getLocalSocketAddress();
+        InetSocketAddress address() {
+            return (InetSocketAddress) serverSocket.getLocalSocketAddress();
         }
 
         @Nullable Socket next() throws InterruptedException {
@@ -101,82 +101,84 @@ class GossipSocketsTest {
         Socket socket = sockets.createSocket("test");
         opened.push(socket);
         try {
-            socket.connect(host.at(), 2_000);
-            socket.getOutputStream().write(GREETING);
+            socket.connect(host.address(), 2_000);
+            socket.getOutputStream().write(CONNECTION_HEADER);
         } catch (IOException refused) {
             // The caller detects the rejection when it reads from the socket.
         }
         return socket;
     }
 
-    private static byte[] say(Socket from, Socket to, byte[] words) throws IOException {
+    private static byte[] transfer(Socket from, Socket to, byte[] payload) throws IOException {
         Thread.startVirtualThread(() -> {
             try {
-                from.getOutputStream().write(words);
+                from.getOutputStream().write(payload);
                 from.getOutputStream().flush();
             } catch (IOException e) {
                 throw new AssertionError(e);
             }
         });
-        return to.getInputStream().readNBytes(words.length);
+        return to.getInputStream().readNBytes(payload.length);
     }
 
     @Test
-    void peersOfOtherNetworksAreNotLetIn() throws Exception {
-        var closed = new Host(ring(ONE, IpNetwork.parse("10.0.0.0/8")));
-        var open = new Host(ring(ONE, IpNetwork.parse("127.0.0.0/8")));
-        GossipSockets sockets = new GossipSockets(ring(ONE), PATIENCE);
-        assertThatThrownBy(() -> sockets.probe(closed.at(), 10_000))
+    void rejectsPeerOutsideAllowedNetworks() throws Exception {
+        var closed = new Host(keyring(KEY_ONE, IpNetwork.parse("10.0.0.0/8")));
+        var open = new Host(keyring(KEY_ONE, IpNetwork.parse("127.0.0.0/8")));
+        GossipSockets sockets = new GossipSockets(keyring(KEY_ONE), HANDSHAKE_TIMEOUT);
+        assertThatThrownBy(() -> sockets.probe(closed.address(), 10_000))
                 .isInstanceOf(IOException.class);
-        sockets.probe(open.at(), 10_000);
+        sockets.probe(open.address(), 10_000);
         dial(sockets, open);
         assertThat(open.next()).isNotNull();
         assertThat(closed.admitted).isEmpty();
     }
 
     @Test
-    void membersWithTheSameKeyTalkBothWaysWhateverTheSize() throws Exception {
-        var host = new Host(ring(ONE));
-        Socket there = dial(new GossipSockets(ring(ONE)), host);
-        Socket here = host.next();
-        assertThat(here).isNotNull();
-        assertThat(here.getInputStream().readNBytes(GREETING.length)).isEqualTo(GREETING);
+    void transfersAnySizeInBothDirectionsWithSharedKey() throws Exception {
+        var host = new Host(keyring(KEY_ONE));
+        Socket client = dial(new GossipSockets(keyring(KEY_ONE)), host);
+        Socket accepted = host.next();
+        assertThat(accepted).isNotNull();
+        assertThat(accepted.getInputStream().readNBytes(CONNECTION_HEADER.length))
+                .isEqualTo(CONNECTION_HEADER);
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
         for (int size : new int[] {1, 60, 16 << 10, (16 << 10) + 1, 300_000}) {
-            byte[] words = new byte[size];
-            random.nextBytes(words);
-            assertThat(say(there, here, words)).as("seed %d", seed).isEqualTo(words);
-            assertThat(say(here, there, words)).as("seed %d", seed).isEqualTo(words);
+            byte[] payload = new byte[size];
+            random.nextBytes(payload);
+            assertThat(transfer(client, accepted, payload)).as("seed %d", seed).isEqualTo(payload);
+            assertThat(transfer(accepted, client, payload)).as("seed %d", seed).isEqualTo(payload);
         }
     }
 
     @Test
-    void withoutKeysTheTransportsBytesPassAsTheyAre() throws Exception {
+    void passesBytesUnchangedWithoutEncryption() throws Exception {
         var host = new Host(Keyring.off());
-        Socket there = dial(new GossipSockets(Keyring.off()), host);
-        Socket here = host.next();
-        assertThat(here).isNotNull();
-        assertThat(here.getInputStream().readNBytes(GREETING.length)).isEqualTo(GREETING);
-        assertThat(say(here, there, new byte[] {7})).containsExactly(7);
+        Socket client = dial(new GossipSockets(Keyring.off()), host);
+        Socket accepted = host.next();
+        assertThat(accepted).isNotNull();
+        assertThat(accepted.getInputStream().readNBytes(CONNECTION_HEADER.length))
+                .isEqualTo(CONNECTION_HEADER);
+        assertThat(transfer(accepted, client, new byte[] {7})).containsExactly(7);
     }
 
     @Test
-    void aWrongKeyAPlainPeerAndAForgerNeverGetIn() throws Exception {
-        var host = new Host(ring(ONE));
-        Socket wrong = dial(new GossipSockets(ring(TWO)), host);
+    void rejectsWrongKeyPlaintextAndForgedHandshake() throws Exception {
+        var host = new Host(keyring(KEY_ONE));
+        Socket wrong = dial(new GossipSockets(keyring(KEY_TWO)), host);
         Socket plain = dial(new GossipSockets(Keyring.off()), host);
         // The forger knows the key's ID, which is visible on the wire, but not the key.
-        Socket forger = new Socket(LOOPBACK, host.door.getLocalPort());
+        Socket forger = new Socket(LOOPBACK, host.serverSocket.getLocalPort());
         opened.push(forger);
-        forger.getOutputStream().write(hello(GossipKey.of(ONE).id()));
+        forger.getOutputStream().write(hello(GossipKey.of(KEY_ONE).id()));
         assertThat(forger.getInputStream().readNBytes(66)).hasSize(66).startsWith(1);
         forger.getOutputStream().write(new byte[32]);
-        forger.getOutputStream().write(GREETING);
-        for (Socket stranger : List.of(wrong, plain, forger)) {
-            assertThat(end(stranger)).isTrue();
+        forger.getOutputStream().write(CONNECTION_HEADER);
+        for (Socket client : List.of(wrong, plain, forger)) {
+            assertThat(isClosedByPeer(client)).isTrue();
         }
-        dial(new GossipSockets(ring(ONE)), host);
+        dial(new GossipSockets(keyring(KEY_ONE)), host);
         assertThat(host.next()).isNotNull();
         assertThat(host.admitted).isEmpty();
     }
@@ -190,7 +192,7 @@ class GossipSocketsTest {
     }
 
     /** Returns whether the peer closes the connection. */
-    private static boolean end(Socket socket) {
+    private static boolean isClosedByPeer(Socket socket) {
         try {
             return socket.getInputStream().read() < 0;
         } catch (SocketTimeoutException open) {
@@ -201,40 +203,41 @@ class GossipSocketsTest {
     }
 
     @Test
-    void aPlainMemberLetsNobodyInWhoEncrypts() throws Exception {
+    void plaintextMemberRejectsEncryptingPeer() throws Exception {
         var host = new Host(Keyring.off());
-        assertThat(end(dial(new GossipSockets(ring(ONE)), host))).isTrue();
+        assertThat(isClosedByPeer(dial(new GossipSockets(keyring(KEY_ONE)), host))).isTrue();
         assertThat(host.admitted).isEmpty();
     }
 
     @Test
-    void whoeverKnocksIsToldWhyNot() throws Exception {
-        var sealed = new Host(ring(ONE));
+    void probeReportsReasonForRejection() throws Exception {
+        var encrypted = new Host(keyring(KEY_ONE));
         var plain = new Host(Keyring.off());
-        new GossipSockets(ring(ONE)).probe(sealed.at(), 2_000);
-        new GossipSockets(Keyring.off()).probe(plain.at(), 2_000);
-        assertThatThrownBy(() -> new GossipSockets(ring(TWO)).probe(sealed.at(), 2_000))
+        new GossipSockets(keyring(KEY_ONE)).probe(encrypted.address(), 2_000);
+        new GossipSockets(Keyring.off()).probe(plain.address(), 2_000);
+        assertThatThrownBy(
+                        () -> new GossipSockets(keyring(KEY_TWO)).probe(encrypted.address(), 2_000))
                 .isInstanceOf(HandshakeRejectedException.class)
                 .hasMessageStartingWith("No installed keys could decrypt the message");
-        assertThatThrownBy(() -> new GossipSockets(Keyring.off()).probe(sealed.at(), 2_000))
+        assertThatThrownBy(() -> new GossipSockets(Keyring.off()).probe(encrypted.address(), 2_000))
                 .hasMessage("the agent there encrypts, and this node has no key (encrypt)");
-        assertThatThrownBy(() -> new GossipSockets(ring(ONE)).probe(plain.at(), 2_000))
+        assertThatThrownBy(() -> new GossipSockets(keyring(KEY_ONE)).probe(plain.address(), 2_000))
                 .hasMessage("the agent there has no key, and this node has one (encrypt)");
-        assertThat(sealed.admitted).isEmpty();
+        assertThat(encrypted.admitted).isEmpty();
         assertThat(plain.admitted).isEmpty();
     }
 
     /** Replays everything that a member sent on a new connection. */
     @Test
-    void aRecordedConnectionCannotBeReplayed() throws Exception {
-        var host = new Host(ring(ONE));
+    void rejectsReplayedConnection() throws Exception {
+        var host = new Host(keyring(KEY_ONE));
         byte[] recorded = recordDialTo(host);
         assertThat(host.next()).isNotNull();
-        try (Socket replay = new Socket(LOOPBACK, host.door.getLocalPort())) {
+        try (Socket replay = new Socket(LOOPBACK, host.serverSocket.getLocalPort())) {
             replay.getOutputStream().write(recorded);
             replay.setSoTimeout(10_000);
             replay.getInputStream().readNBytes(66);
-            assertThat(end(replay)).isTrue();
+            assertThat(isClosedByPeer(replay)).isTrue();
         }
         assertThat(host.admitted).isEmpty();
     }
@@ -242,18 +245,18 @@ class GossipSocketsTest {
     private byte[] recordDialTo(Host host) throws Exception {
         var recorded = new ByteArrayOutputStream();
         try (var tap = new ServerSocket(0, 1, LOOPBACK)) {
-            Socket member = new GossipSockets(ring(ONE)).createSocket("test");
+            Socket member = new GossipSockets(keyring(KEY_ONE)).createSocket("test");
             opened.push(member);
             Thread.startVirtualThread(() -> {
                 try {
                     member.connect(tap.getLocalSocketAddress(), 2_000);
-                    member.getOutputStream().write(GREETING);
+                    member.getOutputStream().write(CONNECTION_HEADER);
                 } catch (IOException e) {
                     throw new AssertionError(e);
                 }
             });
             Socket inside = tap.accept();
-            Socket outside = new Socket(LOOPBACK, host.door.getLocalPort());
+            Socket outside = new Socket(LOOPBACK, host.serverSocket.getLocalPort());
             opened.push(inside);
             opened.push(outside);
             Thread.startVirtualThread(() -> {
@@ -264,7 +267,7 @@ class GossipSocketsTest {
                 }
             });
             // Relay the hello message, the proof, and one frame with the connection header.
-            byte[] all = new byte[45 + 32 + 2 + GREETING.length + 16];
+            byte[] all = new byte[45 + 32 + 2 + CONNECTION_HEADER.length + 16];
             var in = new DataInputStream(inside.getInputStream());
             for (int[] part : new int[][] {{0, 45}, {45, all.length - 45}}) {
                 in.readFully(all, part[0], part[1]);
@@ -277,53 +280,54 @@ class GossipSocketsTest {
 
     /** The JGroups acceptor alone would block for two seconds on each silent client. */
     @Test
-    void strangersWhoSayNothingHoldUpNobody() throws Exception {
-        for (Keyring ring : List.of(ring(ONE), Keyring.off())) {
+    void silentClientsDoNotBlockOtherConnections() throws Exception {
+        for (Keyring ring : List.of(keyring(KEY_ONE), Keyring.off())) {
             var host = new Host(ring);
-            List<Socket> strangers = new ArrayList<>();
+            List<Socket> silentClients = new ArrayList<>();
             for (int i = 0; i < 20; i++) {
-                var stranger = new Socket(LOOPBACK, host.door.getLocalPort());
-                opened.push(stranger);
-                strangers.add(stranger);
+                var client = new Socket(LOOPBACK, host.serverSocket.getLocalPort());
+                opened.push(client);
+                silentClients.add(client);
             }
-            strangers.getFirst().getOutputStream().write("bela".getBytes(US_ASCII));
-            strangers.getLast().getOutputStream().write("RGS1".getBytes(US_ASCII));
-            long began = System.nanoTime();
+            silentClients.getFirst().getOutputStream().write("bela".getBytes(US_ASCII));
+            silentClients.getLast().getOutputStream().write("RGS1".getBytes(US_ASCII));
+            long startNanos = System.nanoTime();
             dial(new GossipSockets(ring), host);
             assertThat(host.next()).isNotNull();
-            assertThat(System.nanoTime() - began).isLessThan(SECONDS.toNanos(10));
-            assertThat(end(strangers.getFirst()))
+            assertThat(System.nanoTime() - startNanos).isLessThan(SECONDS.toNanos(10));
+            assertThat(isClosedByPeer(silentClients.getFirst()))
                     .as("a silent client is eventually disconnected")
                     .isTrue();
         }
     }
 
     @Test
-    void aClientHasAPartOfTheConnections() throws Exception {
+    void limitsConnectionsPerAddress() throws Exception {
         var host = new Host(Keyring.off());
         for (int i = 0; i < 512; i++) {
-            greet(host, LOOPBACK);
+            connectFrom(host, LOOPBACK);
         }
         await().until(() -> host.admitted.size() == 512);
-        Socket oneMore = greet(host, LOOPBACK);
+        Socket oneMore = connectFrom(host, LOOPBACK);
         oneMore.setSoTimeout(10_000);
-        assertThat(end(oneMore)).isTrue();
-        greet(host, InetAddress.ofLiteral("127.0.0.2"));
+        assertThat(isClosedByPeer(oneMore)).isTrue();
+        connectFrom(host, InetAddress.ofLiteral("127.0.0.2"));
         await().until(() -> host.admitted.size() == 513);
     }
 
-    private Socket greet(Host host, InetAddress from) throws IOException {
-        var socket = new Socket(LOOPBACK, host.door.getLocalPort(), from, 0);
+    private Socket connectFrom(Host host, InetAddress from) throws IOException {
+        var socket = new Socket(LOOPBACK, host.serverSocket.getLocalPort(), from, 0);
         opened.push(socket);
-        socket.getOutputStream().write(GREETING);
+        socket.getOutputStream().write(CONNECTION_HEADER);
         return socket;
     }
 
     /** The kernel completes the TCP handshake even if the peer process is frozen. */
     @Test
-    void aFrozenPeerIsGivenUp() throws Exception {
+    void connectTimesOutWhenPeerIsFrozen() throws Exception {
         try (var frozen = new ServerSocket(0, 5, LOOPBACK)) {
-            Socket socket = new GossipSockets(ring(ONE), PATIENCE).createSocket("test");
+            Socket socket =
+                    new GossipSockets(keyring(KEY_ONE), HANDSHAKE_TIMEOUT).createSocket("test");
             opened.push(socket);
             assertThatThrownBy(() -> socket.connect(frozen.getLocalSocketAddress(), 2_000))
                     .isInstanceOf(IOException.class);
@@ -335,86 +339,86 @@ class GossipSocketsTest {
      * full.
      */
     @Test
-    void aPeerThatTakesNothingHoldsUpNobody() throws Exception {
-        for (Keyring ring : List.of(ring(ONE), Keyring.off())) {
+    void closesConnectionWhenPeerDoesNotRead() throws Exception {
+        for (Keyring ring : List.of(keyring(KEY_ONE), Keyring.off())) {
             var host = new Host(ring);
             Socket socket = dial(new GossipSockets(ring), host);
             assertThat(host.next()).isNotNull();
-            byte[] words = new byte[60_000];
-            long began = System.nanoTime();
+            byte[] payload = new byte[60_000];
+            long startNanos = System.nanoTime();
             assertThatThrownBy(
                             () -> {
                                 for (int i = 0; i < 10_000; i++) {
-                                    socket.getOutputStream().write(words);
+                                    socket.getOutputStream().write(payload);
                                     socket.getOutputStream().flush();
                                 }
                             })
                     .hasMessage("send queue is full because the peer is not reading");
-            assertThat(System.nanoTime() - began).isLessThan(SECONDS.toNanos(20));
+            assertThat(System.nanoTime() - startNanos).isLessThan(SECONDS.toNanos(20));
             assertThat(socket.isClosed()).isTrue();
         }
     }
 
     @Test
-    void aRemovedKeyEndsItsConnections() throws Exception {
-        Keyring ring = ring(ONE);
-        ring.install(TWO);
+    void closesConnectionsWhenTheirKeyIsRemoved() throws Exception {
+        Keyring ring = keyring(KEY_ONE);
+        ring.install(KEY_TWO);
         var host = new Host(ring);
-        Socket old = dial(new GossipSockets(ring(ONE)), host);
+        Socket old = dial(new GossipSockets(keyring(KEY_ONE)), host);
         assertThat(host.next()).isNotNull();
-        ring.use(TWO);
-        Socket fresh = dial(new GossipSockets(ring(TWO)), host);
-        Socket here = host.next();
-        assertThat(here).isNotNull();
-        here.getInputStream().readNBytes(GREETING.length);
-        assertThat(say(old, old, new byte[0]))
+        ring.use(KEY_TWO);
+        Socket fresh = dial(new GossipSockets(keyring(KEY_TWO)), host);
+        Socket accepted = host.next();
+        assertThat(accepted).isNotNull();
+        accepted.getInputStream().readNBytes(CONNECTION_HEADER.length);
+        assertThat(transfer(old, old, new byte[0]))
                 .as("the connection stays open until its key is removed")
                 .isEmpty();
-        ring.remove(ONE);
-        assertThat(end(old)).isTrue();
-        assertThat(say(fresh, here, new byte[] {7})).containsExactly(7);
+        ring.remove(KEY_ONE);
+        assertThat(isClosedByPeer(old)).isTrue();
+        assertThat(transfer(fresh, accepted, new byte[] {7})).containsExactly(7);
     }
 
     @Test
     void rejectsHandshakeThatFinishesAfterItsKeyWasRemoved() throws Exception {
-        Keyring ring = ring(TWO);
-        ring.install(ONE);
+        Keyring ring = keyring(KEY_TWO);
+        ring.install(KEY_ONE);
         var host = new Host(ring);
-        try (var socket = new Socket(LOOPBACK, host.at().getPort())) {
+        try (var socket = new Socket(LOOPBACK, host.address().getPort())) {
             Handshake.Session session =
                     Handshake.dial(
                             Handshake.Context.GOSSIP,
-                            ring(ONE).all(),
+                            keyring(KEY_ONE).all(),
                             socket.getInputStream(),
                             socket.getOutputStream());
             // The host registers the connection only after it has read the connection header.
-            ring.remove(ONE);
-            session.out().write(GREETING);
+            ring.remove(KEY_ONE);
+            session.out().write(CONNECTION_HEADER);
             session.out().flush();
 
-            assertThat(end(socket)).isTrue();
+            assertThat(isClosedByPeer(socket)).isTrue();
             assertThat(host.admitted).isEmpty();
         }
     }
 
     @Test
-    void randomBytesGetNoFurtherThanTheDoor() throws Exception {
-        var host = new Host(ring(ONE));
+    void rejectsRandomBytes() throws Exception {
+        var host = new Host(keyring(KEY_ONE));
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
         for (int i = 0; i < 200; i++) {
             byte[] junk = new byte[random.nextInt(200)];
             random.nextBytes(junk);
-            try (Socket socket = new Socket(LOOPBACK, host.door.getLocalPort())) {
+            try (Socket socket = new Socket(LOOPBACK, host.serverSocket.getLocalPort())) {
                 if (random.nextBoolean()) {
                     socket.getOutputStream().write(Handshake.MAGIC);
                 }
                 socket.getOutputStream().write(junk);
-            } catch (IOException shownOut) {
+            } catch (IOException rejected) {
                 // The host is expected to close the connection.
             }
         }
-        dial(new GossipSockets(ring(ONE)), host);
+        dial(new GossipSockets(keyring(KEY_ONE)), host);
         assertThat(host.next()).as("seed %d", seed).isNotNull();
         await().untilAsserted(() -> assertThat(host.admitted).as("seed %d", seed).isEmpty());
     }

@@ -30,23 +30,23 @@ import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.runtime.HaproxyVersion;
 
-class EngineTest {
-    @TempDir private Path folder;
+class ReconcilerTest {
+    @TempDir private Path directory;
     private final RecordingRuntimeApi haproxy = new RecordingRuntimeApi();
     private String template = "";
     private ControllerConfig config;
     private DesiredState desired;
     private StatusBoard status;
-    private Engine engine;
+    private Reconciler reconciler;
 
     @BeforeEach
-    void begin() throws IOException {
-        Files.createDirectory(folder.resolve("run"));
-        config = input("");
-        desired = new DesiredState(folder.resolve("last-good.json"), Clock.systemUTC());
-        status = new StatusBoard(folder);
-        engine =
-                new Engine(
+    void setUp() throws IOException {
+        Files.createDirectory(directory.resolve("run"));
+        config = parseConfig("");
+        desired = new DesiredState(directory.resolve("last-good.json"), Clock.systemUTC());
+        status = new StatusBoard(directory);
+        reconciler =
+                new Reconciler(
                         config,
                         desired,
                         haproxy,
@@ -58,10 +58,10 @@ class EngineTest {
 
     @AfterEach
     void finishWrites() throws InterruptedException {
-        engine.finishWrites();
+        reconciler.finishWrites();
     }
 
-    private ControllerConfig input(String more) {
+    private ControllerConfig parseConfig(String extraServices) {
         String text =
                 """
                 data_dir: data
@@ -71,38 +71,38 @@ class EngineTest {
                   b: {bind: ":1002"}
                 %s
                 """
-                        .formatted(template, RealHaproxy.binary(), more);
-        return ConfigReader.parse(folder.resolve("in.yaml"), text);
+                        .formatted(template, RealHaproxy.binary(), extraServices);
+        return ConfigReader.parse(directory.resolve("in.yaml"), text);
     }
 
-    private void answer(String key, int... lasts) {
-        List<DesiredServer> members = new ArrayList<>();
-        for (int last : lasts) {
-            members.add(
+    private void setInstances(String key, int... lastOctets) {
+        List<DesiredServer> instances = new ArrayList<>();
+        for (int lastOctet : lastOctets) {
+            instances.add(
                     new DesiredServer(
-                            new Endpoint(InetAddress.ofLiteral("10.0.0." + last), 80),
+                            new Endpoint(InetAddress.ofLiteral("10.0.0." + lastOctet), 80),
                             1,
                             false,
-                            "n/" + last));
+                            "n/" + lastOctet));
         }
         var service =
                 config.services().stream()
                         .filter(s -> s.key().equals(key))
                         .findFirst()
                         .orElseThrow();
-        desired.answered(
-                service, new HealthResponse(members, Set.of(), Set.of(), Set.of(), List.of()), 1);
+        desired.applyResponse(
+                service, new HealthResponse(instances, Set.of(), Set.of(), Set.of(), List.of()), 1);
     }
 
     @Test
-    void outsOfAllServicesComeBeforeAllIns() {
+    void appliesAllRemovalsBeforeAdditions() {
         haproxy.reply(
                 "show servers state",
                 RecordingRuntimeApi.HEADER
                         + "3 a 1 srv1 127.0.0.1 0 5 1 9 1 0 0\n3 a 2 srv2 127.0.0.1 0 5 1 9 1 0 0\n4 b 1 srv1 10.0.0.7 2 4 1 9 80 0 0\n4 b 2 srv2 127.0.0.1 0 5 1 9 1 0 0\n4 b 3 srv3 10.0.0.3 2 4 1 9 80 0 0\n");
-        answer("a", 1);
-        answer("b", 2, 3);
-        engine.pass(Set.of(), true);
+        setInstances("a", 1);
+        setInstances("b", 2, 3);
+        reconciler.reconcile(Set.of(), true);
         assertThat(haproxy.changes())
                 .containsExactly(
                         "set server b/srv1 state maint",
@@ -117,16 +117,16 @@ class EngineTest {
      * enabled.
      */
     @Test
-    void aSlotWhoseAddressWasNotTakenIsNotMadeReady() {
+    void doesNotEnableSlotWhenAddressChangeFails() {
         haproxy.reply(
                 "show servers state",
                 RecordingRuntimeApi.HEADER + "3 a 1 srv1 127.0.0.1 0 5 1 9 1 0 0\n");
         haproxy.reply(
                 "set server a/srv1 addr 10.0.0.1 port 80",
                 "IP changed from '127.0.0.1' to '10.0.0.1', port changed from '1' to '34463' by 'stats socket command'");
-        answer("a", 1);
-        answer("b");
-        engine.pass(Set.of(), true);
+        setInstances("a", 1);
+        setInstances("b");
+        reconciler.reconcile(Set.of(), true);
         assertThat(haproxy.changes()).containsExactly("set server a/srv1 addr 10.0.0.1 port 80");
         assertThat(status.problem())
                 .contains("rejected \"set server a/srv1 addr 10.0.0.1 port 80\"");
@@ -136,42 +136,43 @@ class EngineTest {
     void checkThatFailsDuringAReloadIsPassedToTheNewWorker() {
         String server = RecordingRuntimeApi.HEADER + "3 a 1 srv1 10.0.0.1 %d 0 1 9 80 %d 0\n";
         long version =
-                new ConfigRenderer(config, HaproxyVersion.OLDEST).version(Map.of("a", 1, "b", 8));
+                new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED)
+                        .version(Map.of("a", 1, "b", 8));
         haproxy.reply("get var proc.cfgver", "proc.cfgver: type=sint value=<" + version + ">");
         haproxy.reply("show info", "Version: 2.4\nPid: 7")
                 .reply("show servers state", server.formatted(0, 17));
-        answer("a", 1);
-        answer("b");
-        engine.pass(Set.of(), true);
+        setInstances("a", 1);
+        setInstances("b");
+        reconciler.reconcile(Set.of(), true);
         haproxy.reply("show info", "Version: 2.4\nPid: 8")
                 .reply("show servers state", server.formatted(2, 15));
-        engine.pass(Set.of(), false);
+        reconciler.reconcile(Set.of(), false);
         assertThat(haproxy.changes()).containsExactly("set server a/srv1 health down");
     }
 
     @Test
-    void aServiceNobodyHasToldAboutIsLeftAsItIs() {
+    void leavesBackendUnchangedWhileInstancesAreUnknown() {
         haproxy.reply(
                 "show servers state",
                 RecordingRuntimeApi.HEADER
                         + "3 a 1 srv1 10.0.0.9 2 4 1 9 80 0 0\n4 b 1 srv1 10.0.0.7 2 4 1 9 80 0 0\n5 c 1 srv1 10.0.0.8 2 4 1 9 80 0 0\n");
-        answer("a", 9);
-        answer("b", 7);
-        engine.pass(Set.of(), true);
-        engine.replace(input("  c: {bind: \":1003\"}"));
-        engine.pass(Set.of(), true);
+        setInstances("a", 9);
+        setInstances("b", 7);
+        reconciler.reconcile(Set.of(), true);
+        reconciler.updateConfig(parseConfig("  c: {bind: \":1003\"}"));
+        reconciler.reconcile(Set.of(), true);
         assertThat(haproxy.changes()).isEmpty();
     }
 
     @Test
-    void serversThatAreNotOursAreNotTouched() {
+    void ignoresUserDefinedServers() {
         haproxy.reply(
                 "show servers state",
                 RecordingRuntimeApi.HEADER
                         + "3 a 7 legacy 10.0.0.9 2 0 1 9 80 0 0\n9 other 1 srv1 10.0.0.7 2 0 1 9 80 0 0\n");
-        answer("a");
-        answer("b");
-        engine.pass(Set.of(), true);
+        setInstances("a");
+        setInstances("b");
+        reconciler.reconcile(Set.of(), true);
         assertThat(haproxy.changes()).isEmpty();
     }
 
@@ -180,12 +181,12 @@ class EngineTest {
      * paused.
      */
     @Test
-    void aSilentServerIsCutOffOnlyWhereHaproxySendsItsRequestsElsewhere() throws IOException {
+    void closesConnectionsToUnresponsiveServerOnlyInGeneratedBackend() throws IOException {
         Files.writeString(
-                folder.resolve("t"),
+                directory.resolve("t"),
                 "listen a\n  bind :1001\n  @servers a\n@frontends\n@backend b\n");
         template = "template: t, ";
-        engine.replace(input(""));
+        reconciler.updateConfig(parseConfig(""));
         haproxy.reply(
                 "show servers state",
                 RecordingRuntimeApi.HEADER
@@ -193,52 +194,52 @@ class EngineTest {
         for (int backend = 3; backend <= 4; backend++) {
             haproxy.reply("show stat " + backend + " 4 -1", "# pxname,svname,scur\nx,srv1,1\n");
         }
-        for (int last = 1; last <= 2; last++) {
-            var critical = Set.of(new Endpoint(InetAddress.ofLiteral("10.0.0." + last), 80));
-            answer(config.services().get(last - 1).key(), last);
-            desired.answered(
-                    config.services().get(last - 1),
+        for (int lastOctet = 1; lastOctet <= 2; lastOctet++) {
+            var critical = Set.of(new Endpoint(InetAddress.ofLiteral("10.0.0." + lastOctet), 80));
+            setInstances(config.services().get(lastOctet - 1).key(), lastOctet);
+            desired.applyResponse(
+                    config.services().get(lastOctet - 1),
                     new HealthResponse(List.of(), critical, critical, Set.of(), List.of()),
                     2);
         }
         await().until(() -> {
-            engine.pass(Set.of(), true);
+            reconciler.reconcile(Set.of(), true);
             return haproxy.changes().contains("shutdown sessions server b/srv1");
         });
         assertThat(haproxy.changes()).hasSize(1);
     }
 
     @Test
-    void withoutAMasterTheFileIsWrittenAndTheReloadAskedFor() throws Exception {
-        byte[] own = "# für alle\n".getBytes(StandardCharsets.ISO_8859_1);
-        Path file = Files.write(folder.resolve("haproxy.cfg"), own);
+    void writesFileAndRequestsManualReloadWithoutMaster() throws Exception {
+        byte[] original = "# für alle\n".getBytes(StandardCharsets.ISO_8859_1);
+        Path file = Files.write(directory.resolve("haproxy.cfg"), original);
         // HAProxy may run as a different user.
-        Set<PosixFilePermission> rights = PosixFilePermissions.fromString("rw-r--r--");
-        Files.setPosixFilePermissions(file, rights);
+        Set<PosixFilePermission> permissions = PosixFilePermissions.fromString("rw-r--r--");
+        Files.setPosixFilePermissions(file, permissions);
         haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
-        answer("a", 1);
-        answer("b");
+        setInstances("a", 1);
+        setInstances("b");
         await().until(() -> {
-            engine.pass(Set.of(), true);
+            reconciler.reconcile(Set.of(), true);
             return status.problem() != null;
         });
         assertThat(Files.readString(file)).contains("server srv1 10.0.0.1:80 id 1 weight 1");
-        assertThat(Files.getPosixFilePermissions(file)).isEqualTo(rights);
-        assertThat(folder.resolve("haproxy.cfg.orig")).hasBinaryContent(own);
+        assertThat(Files.getPosixFilePermissions(file)).isEqualTo(permissions);
+        assertThat(directory.resolve("haproxy.cfg.orig")).hasBinaryContent(original);
         assertThat(status.problem()).contains("reload HAProxy manually", file.toString());
     }
 
     @Test
-    void aReplyThatIsNotUnderstoodIsShownAndEndsNothing() {
+    void reportsUnexpectedReplyWithoutThrowing() {
         haproxy.reply("show servers state", "Unknown command: 'show'");
-        answer("a", 1);
-        answer("b");
-        engine.pass(Set.of(), true);
+        setInstances("a", 1);
+        setInstances("b");
+        reconciler.reconcile(Set.of(), true);
         assertThat(status.problem()).contains("unexpected response to \"show servers state\"");
     }
 
     @Test
-    void moreInstancesThanCanEverBePlacedAreShown() {
+    void reportsInstancesBeyondSlotLimit() {
         var servers = new StringBuilder(RecordingRuntimeApi.HEADER);
         for (int number = 1; number <= 4096; number++) {
             servers.append(
@@ -252,9 +253,9 @@ class EngineTest {
         }
         haproxy.reply("show servers state", servers.toString());
         haproxy.reply("show stat 3 4 -1", "# pxname,svname,scur");
-        List<DesiredServer> members = new ArrayList<>();
+        List<DesiredServer> instances = new ArrayList<>();
         for (int number = 1; number <= 4097; number++) {
-            members.add(
+            instances.add(
                     new DesiredServer(
                             new Endpoint(
                                     InetAddress.ofLiteral(
@@ -264,12 +265,12 @@ class EngineTest {
                             false,
                             "n/x"));
         }
-        desired.answered(
+        desired.applyResponse(
                 config.services().getFirst(),
-                new HealthResponse(members, Set.of(), Set.of(), Set.of(), List.of()),
+                new HealthResponse(instances, Set.of(), Set.of(), Set.of(), List.of()),
                 1);
-        answer("b");
-        engine.pass(Set.of(), true);
+        setInstances("b");
+        reconciler.reconcile(Set.of(), true);
         assertThat(haproxy.changes()).isEmpty();
         assertThat(status.problem()).contains("a: no free slots for 1 instances");
     }

@@ -81,11 +81,11 @@ import registry.haproxy.runtime.Statistics;
  * <p>All state is confined to the thread that calls {@link #run}. Other threads may call only
  * {@link #wake} and {@link #updateConfig}.
  */
-public final class Engine implements Runnable {
-    private static final Logger LOG = LoggerFactory.getLogger(Engine.class);
+public final class Reconciler implements Runnable {
+    private static final Logger LOG = LoggerFactory.getLogger(Reconciler.class);
 
     /** How long before its expiration a certificate is reported. */
-    private static final Duration EXPIRES_SOON = Duration.ofDays(2);
+    private static final Duration CERTIFICATE_WARNING_PERIOD = Duration.ofDays(2);
 
     /** A margin for the rounding of HAProxy's timestamps and the delay before a slot is freed. */
     private static final long TIMER_MARGIN_SECONDS = 5;
@@ -114,26 +114,26 @@ public final class Engine implements Runnable {
     private final BlockingQueue<String> changed = new LinkedBlockingQueue<>();
 
     private final Schedule schedule = new Schedule(System::nanoTime);
-    private final ErrorRateTracker failed = new ErrorRateTracker();
+    private final ErrorRateTracker errorRates = new ErrorRateTracker();
     private volatile ControllerConfig config;
     private ConfigRenderer renderer;
 
     /** All servers as last read from HAProxy, by backend; empty while HAProxy is not running. */
-    private Map<String, List<Slot>> seen = Map.of();
+    private Map<String, List<Slot>> lastServers = Map.of();
 
     /**
      * The counter for forced reloads of an unchanged structure, used as the low byte of the
      * version.
      */
-    private long reloads;
+    private long forcedReloads;
 
     /** The configuration version that HAProxy should be running. */
-    private long version;
+    private long desiredVersion;
 
     /**
      * The configuration version that HAProxy is running; 0 if it is not running a generated one.
      */
-    private long loaded;
+    private long loadedVersion;
 
     /** The PID of the worker in the last pass; 0 while HAProxy is not running. */
     private long workerPid;
@@ -153,7 +153,7 @@ public final class Engine implements Runnable {
      *
      * @param process the supervisor for HAProxy, or null if the controller does not start HAProxy
      */
-    public Engine(
+    public Reconciler(
             ControllerConfig config,
             DesiredState desired,
             RuntimeApi worker,
@@ -182,7 +182,7 @@ public final class Engine implements Runnable {
     }
 
     /** Schedules a full pass with a new configuration. Does not block. */
-    public void replace(ControllerConfig next) {
+    public void updateConfig(ControllerConfig next) {
         config = next;
         changed.add("");
     }
@@ -192,8 +192,8 @@ public final class Engine implements Runnable {
     public void run() {
         while (!Thread.currentThread().isInterrupted()) {
             try {
-                Set<String> dirty = await();
-                pass(dirty, dirty.contains("") || schedule.isFullDue());
+                Set<String> dirty = awaitChanges();
+                reconcile(dirty, dirty.contains("") || schedule.isFullDue());
             } catch (InterruptedException e) {
                 return;
             }
@@ -207,9 +207,9 @@ public final class Engine implements Runnable {
         saveReport.finish();
     }
 
-    private Set<String> await() throws InterruptedException {
+    private Set<String> awaitChanges() throws InterruptedException {
         Set<String> dirty = new HashSet<>();
-        String first = changed.poll(schedule.pause(), TimeUnit.NANOSECONDS);
+        String first = changed.poll(schedule.nanosUntilNextPass(), TimeUnit.NANOSECONDS);
         if (first != null) {
             dirty.add(first);
             changed.drainTo(dirty);
@@ -224,34 +224,38 @@ public final class Engine implements Runnable {
      * @param dirty the keys of the services whose instances may have changed
      * @param full whether to run a full pass
      */
-    public void pass(Set<String> dirty, boolean full) {
-        takeInput();
+    public void reconcile(Set<String> dirty, boolean full) {
+        applyNewConfig();
         if (!started) {
             if (!mayStart()) {
-                schedule.lookAfter(Schedule.RETRY);
+                schedule.scheduleAll(Schedule.RETRY_DELAY);
                 return;
             }
             started = true;
-            schedule.answered();
+            schedule.recordHaproxyResponse();
         }
         List<String> problems = new ArrayList<>();
-        boolean quiet = false;
+        boolean converged = false;
         serving |= full;
         try {
-            quiet = reach(dirty, full, problems);
+            converged = syncWorker(dirty, full, problems);
         } catch (IOException | UncheckedIOException e) {
-            schedule.noteActivity();
+            schedule.recordActivity();
             problems.add(DurableFiles.explain(e));
-            serving &= !schedule.isHaproxyGone();
-            schedule.lookAfter(Schedule.SERVERS);
+            serving &= !schedule.isHaproxyDown();
+            schedule.scheduleAll(Schedule.SERVER_POLL_INTERVAL);
         } catch (RuntimeException e) {
             LOG.error("reconciliation failed unexpectedly", e);
             problems.add(e.toString());
-            schedule.lookAfter(Schedule.FULL);
+            schedule.scheduleAll(Schedule.FULL_PASS_INTERVAL);
         }
         if (full) {
             Optional.ofNullable(configUpdater.failure()).ifPresent(problems::add);
-            inSync = quiet && problems.isEmpty() && loaded == version && !reloader.isPending();
+            inSync =
+                    converged
+                            && problems.isEmpty()
+                            && loadedVersion == desiredVersion
+                            && !reloader.isPending();
         }
         if (full || !problems.isEmpty()) {
             report(problems);
@@ -259,16 +263,16 @@ public final class Engine implements Runnable {
         notifier.alive();
     }
 
-    private void takeInput() {
+    private void applyNewConfig() {
         if (renderer.config() != config) {
             // Retry a rejected configuration only if the file was read again. A newly published
             // service must not make HAProxy retry a port that is in use.
             if (renderer.config().haproxy() != config.haproxy()) {
-                reloader.forgetRejection();
+                reloader.clearRejection();
             }
             renderer = new ConfigRenderer(config, renderer.haproxyVersion());
-            version = 0;
-            schedule.replaced();
+            desiredVersion = 0;
+            schedule.recordConfigChange();
         }
     }
 
@@ -290,47 +294,52 @@ public final class Engine implements Runnable {
      */
     private boolean mayStart() {
         return isReady()
-                && (config.services().stream().allMatch(desired::isAsked)
+                && (config.services().stream().allMatch(desired::wasQueried)
                         || schedule.hasWaitedForRegistry(true));
     }
 
     /** Runs steps 2 to 7 and schedules the next pass. Returns true if no server needed a change. */
-    private boolean reach(Set<String> dirty, boolean full, List<String> problems)
+    private boolean syncWorker(Set<String> dirty, boolean full, List<String> problems)
             throws IOException {
         Session session;
         try {
             session = worker.connect();
         } catch (IOException e) {
-            awaitStart(problems);
+            handleHaproxyDown(problems);
             return false;
         }
         try (session) {
             boolean isUnchanged =
                     dirty.isEmpty() && schedule.canSkipComparison() && isUnchanged(session);
-            boolean quiet = isUnchanged || reconcileServers(session, dirty, full, problems);
-            schedule.answered();
+            boolean converged = isUnchanged || reconcileServers(session, dirty, full, problems);
+            schedule.recordHaproxyResponse();
             if (full) {
                 updateRoutes(session, problems);
-                inspect(session, problems);
+                checkHealth(session, problems);
             }
             boolean isReloading =
-                    reloader.isPending() || loaded != version && reloader.rejection() == null;
+                    reloader.isPending()
+                            || loadedVersion != desiredVersion && reloader.rejection() == null;
             if (full || isReloading) {
                 configUpdater.requestStep();
             }
-            if (!quiet || !dirty.isEmpty() || loaded != version || reloader.isPending()) {
-                schedule.noteActivity();
+            if (!converged
+                    || !dirty.isEmpty()
+                    || loadedVersion != desiredVersion
+                    || reloader.isPending()) {
+                schedule.recordActivity();
             }
-            Duration probeDelay = isUnchanged ? Schedule.IDLE_INTERVAL : Schedule.SERVERS;
-            schedule.probeAfter(isReloading ? Schedule.RETRY : probeDelay);
+            Duration probeDelay =
+                    isUnchanged ? Schedule.IDLE_INTERVAL : Schedule.SERVER_POLL_INTERVAL;
+            schedule.scheduleProbe(isReloading ? Schedule.RETRY_DELAY : probeDelay);
             if (needsPassSoon || !isReady()) {
-                schedule.lookAtAllSoon();
-            } else if (full && quiet && !isReloading) {
-                schedule.lookAtAllLater();
+                schedule.scheduleFullPassSoon();
+            } else if (full && converged && !isReloading) {
+                schedule.scheduleRegularFullPass();
             } else if (full) {
-                schedule.lookAtAllAfter(Schedule.SERVERS);
+                schedule.scheduleFullPass(Schedule.SERVER_POLL_INTERVAL);
             }
-            return quiet;
+            return converged;
         }
     }
 
@@ -338,24 +347,25 @@ public final class Engine implements Runnable {
     private boolean reconcileServers(
             Session session, Set<String> dirty, boolean full, List<String> problems)
             throws IOException {
-        loaded = version(session);
-        schedule.answered();
-        boolean isNewWorker = noteWorker(session);
-        if (isNewWorker && loaded == version) {
-            Map<String, List<Slot>> previous = seen;
+        loadedVersion = readLoadedVersion(session);
+        schedule.recordHaproxyResponse();
+        boolean isNewWorker = detectNewWorker(session);
+        if (isNewWorker && loadedVersion == desiredVersion) {
+            Map<String, List<Slot>> previous = lastServers;
             apply(
                     session,
-                    ServerStates.missedFailures(renderer, previous, look(session)),
+                    ServerStates.missedFailures(renderer, previous, readAllServers(session)),
                     problems);
         }
         // Poll all servers between full passes too, to see the results of HAProxy's own health
         // checks.
         boolean all = full || isNewWorker || schedule.areServersDue();
-        Map<String, List<Slot>> actual = all ? look(session) : slotsOf(dirty, session);
+        Map<String, List<Slot>> actual =
+                all ? readAllServers(session) : readServers(dirty, session);
         List<SlotPlan> plans = SlotPlan.all(renderer, desired, actual, session);
-        boolean quiet = plans.stream().allMatch(SlotPlan::isDone);
-        if (all && quiet) {
-            schedule.nothingRefused();
+        boolean converged = plans.stream().allMatch(SlotPlan::isEmpty);
+        if (all && converged) {
+            schedule.clearErrors();
         }
         growBackends(plans, actual, problems);
         apply(session, SlotPlan.changes(WriterHandover.withoutNewWriters(plans)), problems);
@@ -363,7 +373,7 @@ public final class Engine implements Runnable {
             updateRoutes(session, problems);
         }
         if (all) {
-            actual.putAll(slotsOf(changedServices(plans), session));
+            actual.putAll(readServers(changedServices(plans), session));
             apply(
                     session,
                     UnresponsiveServers.shutdowns(renderer, desired, actual, session),
@@ -371,23 +381,23 @@ public final class Engine implements Runnable {
             updateFiles(actual);
             closeInOldWorkers(actual);
             if (isNewWorker || hasRunningTimers(actual)) {
-                schedule.noteActivity();
+                schedule.recordActivity();
             }
-            schedule.lookAtServersAfter(Schedule.SERVERS);
+            schedule.scheduleServerPoll(Schedule.SERVER_POLL_INTERVAL);
         }
         if (full) {
             handOverWriters(session, plans, problems);
             saveInstances.request();
-            schedule.noteComparison();
+            schedule.recordComparison();
         }
         needsPassSoon =
                 plans.stream()
                         .anyMatch(plan -> plan.isMakingRoom() || WriterHandover.isPending(plan));
-        return quiet;
+        return converged;
     }
 
     private void updateRoutes(Session session, List<String> problems) throws IOException {
-        apply(session, renderer.routes().changes(session, seen.keySet()), problems);
+        apply(session, renderer.routes().changes(session, lastServers.keySet()), problems);
     }
 
     /** Returns whether a timer is running that will require a change, such as a drain time. */
@@ -423,18 +433,18 @@ public final class Engine implements Runnable {
             if (ServerStateParser.fingerprint(reply) != serversFingerprint) {
                 return false;
             }
-            schedule.lookAtServersAfter(Schedule.IDLE_INTERVAL);
+            schedule.scheduleServerPoll(Schedule.IDLE_INTERVAL);
         }
         return true;
     }
 
     /** Returns whether the worker has changed, in which case all its servers must be compared. */
-    private boolean noteWorker(Session session) throws IOException {
+    private boolean detectNewWorker(Session session) throws IOException {
         long pid = session.info("Pid");
         if (pid == workerPid) {
             return false;
         }
-        adaptTo(HaproxyVersion.parse(session.send("show info")));
+        useHaproxyVersion(HaproxyVersion.parse(session.send("show info")));
         workerPid = pid;
         return true;
     }
@@ -456,7 +466,7 @@ public final class Engine implements Runnable {
 
     private static Set<String> changedServices(List<SlotPlan> plans) {
         return plans.stream()
-                .filter(plan -> !plan.isDone())
+                .filter(plan -> !plan.isEmpty())
                 .map(plan -> plan.service().key())
                 .collect(Collectors.toSet());
     }
@@ -467,7 +477,12 @@ public final class Engine implements Runnable {
         if (master != null && !reloader.isPending()) {
             try {
                 oldWorkers.closeDueConnections(
-                        master, workerPid, renderer, actual, loaded == version, System.nanoTime());
+                        master,
+                        workerPid,
+                        renderer,
+                        actual,
+                        loadedVersion == desiredVersion,
+                        System.nanoTime());
             } catch (IOException | UncheckedIOException e) {
                 LOG.debug("failed to query old workers: error=\"{}\"", e.toString());
             }
@@ -478,62 +493,63 @@ public final class Engine implements Runnable {
      * Checks for problems that affect clients even when the servers are in sync: failed requests,
      * expiring or changed certificates, and connection limits.
      */
-    private void inspect(Session session, List<String> problems) throws IOException {
-        long begun = System.nanoTime();
-        failed.look(session, begun);
-        schedule.lookedLonger(System.nanoTime() - begun);
-        if (schedule.takeCertificates()) {
-            status.expiringCertificates(
-                    Certificates.endingBefore(Instant.now().plus(EXPIRES_SOON), session));
+    private void checkHealth(Session session, List<String> problems) throws IOException {
+        long startNanos = System.nanoTime();
+        errorRates.sample(session, startNanos);
+        schedule.addPollTime(System.nanoTime() - startNanos);
+        if (schedule.tryStartCertificateCheck()) {
+            status.setExpiringCertificates(
+                    Certificates.expiringBefore(
+                            Instant.now().plus(CERTIFICATE_WARNING_PERIOD), session));
             if (Certificates.haveChanged(renderer.text(), session)) {
-                reload("certificate file changed");
+                forceReload("certificate file changed");
             }
         }
         long open = session.info("CurrConns");
         if (open > 0 && open >= session.info("Maxconn")) {
-            outage(
+            recordOutage(
                     problems,
                     "all %d connections are in use; increase the global maxconn".formatted(open));
         }
         if (!reloader.isPending()) {
             // During a reload, this session may belong to the old worker, whose frontends are
             // stopped.
-            Statistics.closedFrontends(session).forEach(each -> outage(problems, each));
+            Statistics.closedFrontends(session).forEach(message -> recordOutage(problems, message));
         }
     }
 
-    private void adaptTo(Optional<Version> haproxy) {
-        haproxy.filter(version -> !version.equals(renderer.haproxyVersion()))
-                .ifPresent(version -> renderer = new ConfigRenderer(renderer.config(), version));
+    private void useHaproxyVersion(Optional<Version> haproxy) {
+        haproxy.filter(detected -> !detected.equals(renderer.haproxyVersion()))
+                .ifPresent(detected -> renderer = new ConfigRenderer(renderer.config(), detected));
     }
 
     /**
      * Writes the files for an HAProxy that is not running, and starts it if the controller
      * supervises it.
      */
-    private void awaitStart(List<String> problems) throws IOException {
-        loaded = 0;
+    private void handleHaproxyDown(List<String> problems) throws IOException {
+        loadedVersion = 0;
         workerPid = 0;
         saveInstances.request();
-        if (!seen.isEmpty()) {
+        if (!lastServers.isEmpty()) {
             // HAProxy may have been upgraded while it was stopped.
-            adaptTo(HaproxyVersion.ofProgram(config.haproxy().binary()));
+            useHaproxyVersion(HaproxyVersion.ofBinary(config.haproxy().binary()));
         }
-        seen = Map.of();
-        schedule.lookAfter(Schedule.RETRY);
+        lastServers = Map.of();
+        schedule.scheduleAll(Schedule.RETRY_DELAY);
         try {
             updateVersion();
-            configUpdater.prepareStart(renderer, version, isComplete());
+            configUpdater.prepareStart(renderer, desiredVersion, isComplete());
         } catch (IOException e) {
             // Continue, because starting HAProxy with outdated files is better than not starting
             // it.
             problems.add(DurableFiles.explain(e));
         }
         if (process != null && !process.hasRun()) {
-            schedule.answered();
+            schedule.recordHaproxyResponse();
         }
-        if (schedule.isHaproxyGone()) {
-            outage(problems, "HAProxy is not responding on " + config.haproxy().socket());
+        if (schedule.isHaproxyDown()) {
+            recordOutage(problems, "HAProxy is not responding on " + config.haproxy().socket());
         }
         if (process != null && Files.exists(config.haproxy().config())) {
             process.ensureRunning();
@@ -541,34 +557,35 @@ public final class Engine implements Runnable {
     }
 
     /** Records a problem that prevents HAProxy from serving clients. */
-    private void outage(List<String> problems, String what) {
-        problems.addFirst(what);
+    private void recordOutage(List<String> problems, String message) {
+        problems.addFirst(message);
         serving = false;
     }
 
-    private Map<String, List<Slot>> look(Session session) throws IOException {
-        long begun = System.nanoTime();
+    private Map<String, List<Slot>> readAllServers(Session session) throws IOException {
+        long startNanos = System.nanoTime();
         String reply = session.send("show servers state");
         Map<String, List<Slot>> actual = Slot.parse(reply);
         long fingerprint = ServerStateParser.fingerprint(reply);
         if (fingerprint != serversFingerprint) {
             serversFingerprint = fingerprint;
-            schedule.noteActivity();
+            schedule.recordActivity();
         }
         // When taking over from the user's own configuration, its servers have the check state.
-        configUpdater.observe(loaded == 0 ? Slot.parseAll(reply) : actual);
-        schedule.looked(System.nanoTime() - begun);
-        if (loaded > 0 && loaded == version) {
+        configUpdater.observe(loadedVersion == 0 ? Slot.parseAll(reply) : actual);
+        schedule.recordPollTime(System.nanoTime() - startNanos);
+        if (loadedVersion > 0 && loadedVersion == desiredVersion) {
             // A backend without servers is missing from the output.
             config.services().stream()
                     .filter(ServiceConfig::dynamic)
                     .forEach(service -> actual.putIfAbsent(service.key(), List.of()));
         }
-        seen = actual;
+        lastServers = actual;
         return actual;
     }
 
-    private Map<String, List<Slot>> slotsOf(Set<String> dirty, Session session) throws IOException {
+    private Map<String, List<Slot>> readServers(Set<String> dirty, Session session)
+            throws IOException {
         Map<String, List<Slot>> actual = new LinkedHashMap<>();
         for (ServiceConfig service : config.services()) {
             if (dirty.contains(service.key())) {
@@ -596,17 +613,18 @@ public final class Engine implements Runnable {
             List<Slot> slots = actual.getOrDefault(service.key(), List.of());
             long needed = slots.stream().filter(Slot::isInService).count() + plan.unplaced().size();
             if (!renderer.canReuseSlots(service) && needed <= slots.size()) {
-                if (loaded == version) {
-                    reload(service.key() + ": all slots have been used and cannot be reused");
+                if (loadedVersion == desiredVersion) {
+                    forceReload(service.key() + ": all slots have been used and cannot be reused");
                 }
             } else if (!slotLayout.grow(service, slots.size())) {
-                int more = plan.unplaced().size();
-                String problem = service.key() + ": no free slots for " + more + " instances";
+                int unplacedCount = plan.unplaced().size();
+                String problem =
+                        service.key() + ": no free slots for " + unplacedCount + " instances";
                 problems.add(problem);
                 if (service.dynamic()) {
                     // The backend may be full of servers that could not be deleted, which a reload
                     // removes.
-                    reloadFor(problem);
+                    reloadIfPersistent(problem);
                 }
             }
         }
@@ -615,50 +633,53 @@ public final class Engine implements Runnable {
     private void apply(Session session, List<SlotChange> changes, List<String> problems)
             throws IOException {
         for (SlotChange change : changes) {
-            String refusal = change.apply(session);
-            if (refusal == null) {
-                status.changed();
-                if (changeLog.allows(change.what())) {
-                    LOG.info("{}", change.what());
+            String error = change.apply(session);
+            if (error == null) {
+                status.recordChange();
+                if (changeLog.allows(change.description())) {
+                    LOG.info("{}", change.description());
                 }
             } else {
-                problems.add(refusal);
-                reloadFor(refusal);
+                problems.add(error);
+                reloadIfPersistent(error);
             }
         }
     }
 
     /** Forces a reload if the same error has persisted for several seconds. */
-    private void reloadFor(String refusal) {
-        if (loaded == version && schedule.takeReload(refusal)) {
-            reload(refusal);
+    private void reloadIfPersistent(String error) {
+        if (loadedVersion == desiredVersion && schedule.tryStartReload(error)) {
+            forceReload(error);
         }
     }
 
     /** Forces a reload by changing the version without changing the structure. */
-    private void reload(String why) {
-        LOG.info("scheduled HAProxy reload: reason=\"{}\"", why);
+    private void forceReload(String reason) {
+        LOG.info("scheduled HAProxy reload: reason=\"{}\"", reason);
         // Use a new version even if a reload is in progress, because that reload may already have
         // read the files.
         do {
-            reloads++;
-        } while ((reloads & 0xff) == (loaded & 0xff));
-        version = version & ~0xff | reloads & 0xff;
+            forcedReloads++;
+        } while ((forcedReloads & 0xff) == (loadedVersion & 0xff));
+        desiredVersion = desiredVersion & ~0xff | forcedReloads & 0xff;
     }
 
     private void updateFiles(Map<String, List<Slot>> actual) {
         slotLayout.observe(config.services(), actual);
-        if (isReady() || loaded == 0) {
+        if (isReady() || loadedVersion == 0) {
             updateVersion();
-            configUpdater.update(renderer, version, loaded, actual);
+            configUpdater.update(renderer, desiredVersion, loadedVersion, actual);
         }
     }
 
     /** Sets {@link #desiredVersion} to the version of the current structure. */
     private void updateVersion() {
         long structure = renderer.version(slotLayout.counts(renderer.config().services()));
-        if (!ConfigRenderer.isSameStructure(version, structure)) {
-            version = ConfigRenderer.isSameStructure(loaded, structure) ? loaded : structure;
+        if (!ConfigRenderer.isSameStructure(desiredVersion, structure)) {
+            desiredVersion =
+                    ConfigRenderer.isSameStructure(loadedVersion, structure)
+                            ? loadedVersion
+                            : structure;
         }
     }
 
@@ -666,9 +687,9 @@ public final class Engine implements Runnable {
      * Returns the configuration version that a worker is running, or 0 if its configuration was not
      * generated by the controller.
      */
-    public static long version(Session session) throws IOException {
-        Matcher version = VERSION.matcher(session.send("get var proc.cfgver"));
-        return version.matches() ? Long.parseLong(version.group(1)) : 0;
+    public static long readLoadedVersion(Session session) throws IOException {
+        Matcher matcher = VERSION.matcher(session.send("get var proc.cfgver"));
+        return matcher.matches() ? Long.parseLong(matcher.group(1)) : 0;
     }
 
     private void report(List<String> problems) {
@@ -681,14 +702,22 @@ public final class Engine implements Runnable {
             problems.add("failed to save cached instances: " + saveError);
         }
         if (!problems.isEmpty()) {
-            if (status.trouble(problems.getFirst(), serving)) {
+            if (status.recordProblem(problems.getFirst(), serving)) {
                 LOG.warn(
                         "reconciliation found problems: error=\"{}\"", String.join("; ", problems));
             }
-        } else if (status.fine()) {
+        } else if (status.clearProblem()) {
             LOG.info("all reconciliation problems are resolved");
         }
-        if (status.update(config, desired, seen, failed, reloader, version, loaded, inSync)
+        if (status.update(
+                        config,
+                        desired,
+                        lastServers,
+                        errorRates,
+                        reloader,
+                        desiredVersion,
+                        loadedVersion,
+                        inSync)
                 || saveReport.failure() != null) {
             saveReport.request();
         }
