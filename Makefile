@@ -40,7 +40,7 @@ MODULES := api-spec registry-common registry-rpc registry-server consul-data reg
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/dist.sh dev/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test test-programs check it reference fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test images images-test release clean
+.PHONY: help build run test test-programs check unit it reference fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test images images-test release clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 25
@@ -71,6 +71,9 @@ check: ## format, compile, unit tests
 	@$(if $(T),:,echo "compiling and running the unit tests: about eight minutes on two cores")
 	@$(if $(T),,$(MVN:-T1=-T2) $(ONLY) spotless:check package -DskipTests -Dcyclonedx.skip $(NO_UNIT_TESTS))
 	@$(MVN) $(ONLY) $(if $(T),spotless:check) package $(TEST)
+
+unit: ## run one unit test quickly, without static analysis: T=KvEndpointTest or T=Class#method
+	@sh dev/unit.sh '$(T)' $(MVN)
 
 it: test-programs build ## integration tests against target/registry
 	@sh dev/earlier.sh target/earlier

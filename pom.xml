@@ -39,7 +39,9 @@
     <asm.version>9.11.1</asm.version>
     <assertj.version>3.27.7</assertj.version>
     <awaitility.version>4.3.0</awaitility.version>
+    <commons-compress.version>1.28.0</commons-compress.version>
     <dnsjava.version>3.7.1</dnsjava.version>
+    <dropwizard-metrics.version>4.2.40</dropwizard-metrics.version>
     <!-- "+" and the commit that is built; the Makefile sets it. -->
     <commit/>
     <error-prone.version>2.52.0</error-prone.version>
@@ -56,6 +58,7 @@
     <logback.version>1.6.6</logback.version>
     <nullaway.version>0.14.3</nullaway.version>
     <pcollections.version>5.0.0</pcollections.version>
+    <protobuf.version>3.25.5</protobuf.version>
     <msgpack.version>0.9.12</msgpack.version>
     <re2j.version>1.8</re2j.version>
     <rocksdb.version>11.8.1</rocksdb.version>
@@ -186,6 +189,28 @@
         <groupId>org.ow2.asm</groupId>
         <artifactId>asm</artifactId>
         <version>${asm.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.commons</groupId>
+        <artifactId>commons-compress</artifactId>
+        <version>${commons-compress.version}</version>
+        <exclusions>
+          <!-- Tar archives do not need it. -->
+          <exclusion>
+            <groupId>commons-codec</groupId>
+            <artifactId>commons-codec</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>com.google.protobuf</groupId>
+        <artifactId>protobuf-java</artifactId>
+        <version>${protobuf.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.dropwizard.metrics</groupId>
+        <artifactId>metrics-core</artifactId>
+        <version>${dropwizard-metrics.version}</version>
       </dependency>
       <dependency>
         <groupId>org.rocksdb</groupId>
@@ -466,4 +491,46 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <!-- `make unit`. Its classes have their own directory, so that `make check` never skips Error Prone for them. -->
+    <profile>
+      <id>unit</id>
+      <properties>
+        <enforcer.skip>true</enforcer.skip>
+        <registry.excludedGroups/>
+      </properties>
+      <build>
+        <directory>${project.basedir}/target/unit</directory>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId>
+              <artifactId>maven-compiler-plugin</artifactId>
+              <configuration>
+                <compilerArgs combine.self="override"/>
+                <annotationProcessorPaths combine.self="override"/>
+              </configuration>
+              <executions>
+                <execution>
+                  <id>default-testCompile</id>
+                  <configuration>
+                    <compilerArgs combine.self="override"/>
+                  </configuration>
+                </execution>
+              </executions>
+            </plugin>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId>
+              <artifactId>maven-surefire-plugin</artifactId>
+              <configuration>
+                <forkCount>1</forkCount>
+                <redirectTestOutputToFile>false</redirectTestOutputToFile>
+              </configuration>
+            </plugin>
+          </plugins>
+        </pluginManagement>
+      </build>
+    </profile>
+  </profiles>
 </project>

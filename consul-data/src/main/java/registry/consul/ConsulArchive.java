@@ -5,7 +5,6 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.io.StreamCorruptedException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,9 +13,11 @@ import java.security.MessageDigest;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.Map;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.ZipException;
+import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
+import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
+import org.apache.commons.compress.archivers.tar.TarConstants;
 import registry.common.util.Sha256;
 
 /**
@@ -33,7 +34,8 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
     /** Whether the file is a gzipped tar, as no snapshot of this program is. */
     static boolean isOne(Path file) throws IOException {
         try (InputStream in = unzip(file)) {
-            return Tar.isHeader(in.readNBytes(Tar.BLOCK));
+            byte[] header = in.readNBytes(TarConstants.DEFAULT_RCDSIZE);
+            return TarArchiveInputStream.matches(header, header.length);
         } catch (ZipException | EOFException e) {
             return false;
         }
@@ -43,33 +45,37 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
     static ConsulArchive verify(Path file) throws IOException {
         Map<String, String> sums = new HashMap<>();
         Map<String, byte[]> small = new HashMap<>();
-        var bytes = new AtomicLong();
+        long stateBytes = 0;
         try (InputStream in = unzip(file)) {
-            Tar.read(
-                    in,
-                    (name, size, content) -> {
-                        MessageDigest digest = Sha256.start();
-                        var digested = new DigestInputStream(content, digest);
-                        switch (name) {
-                            case META, SUMS -> small.put(name, small(digested, name, size));
-                            case STATE ->
-                                    bytes.set(digested.transferTo(OutputStream.nullOutputStream()));
-                            default ->
-                                    throw new IOException(
-                                            "this is no snapshot of Consul: the archive has a file \"%s\""
-                                                    .formatted(name));
-                        }
-                        sums.put(name, HexFormat.of().formatHex(digest.digest()));
-                    });
-            // Behind the last file is the checksum of the whole.
-            in.transferTo(OutputStream.nullOutputStream());
+            var tar = new TarArchiveInputStream(in);
+            try {
+                for (TarArchiveEntry entry; (entry = tar.getNextEntry()) != null; ) {
+                    String name = entry.getName();
+                    MessageDigest digest = Sha256.start();
+                    var content = new DigestInputStream(tar, digest);
+                    switch (name) {
+                        case META, SUMS -> small.put(name, small(content, name, entry.getSize()));
+                        case STATE ->
+                                stateBytes = content.transferTo(OutputStream.nullOutputStream());
+                        default ->
+                                throw new IOException(
+                                        "this is no snapshot of Consul: the archive has a file \"%s\""
+                                                .formatted(name));
+                    }
+                    sums.put(name, HexFormat.of().formatHex(digest.digest()));
+                }
+            } finally {
+                // Read up to the gzip checksum. If the file is damaged, that error replaces any
+                // error about its content.
+                in.transferTo(OutputStream.nullOutputStream());
+            }
         } catch (EOFException e) {
             throw new IOException("the snapshot of Consul is cut off: unexpected EOF", e);
-        } catch (ZipException | StreamCorruptedException e) {
+        } catch (ZipException e) {
             throw new IOException("the snapshot of Consul is damaged: " + e.getMessage(), e);
         }
         compare(new String(required(small, SUMS), StandardCharsets.UTF_8), sums);
-        return new ConsulArchive(file, SnapshotMeta.of(required(small, META)), bytes.get());
+        return new ConsulArchive(file, SnapshotMeta.of(required(small, META)), stateBytes);
     }
 
     private static <T> T required(Map<String, T> found, String name) throws IOException {
@@ -105,14 +111,12 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
 
     @Override
     public void rows(StateFile.Visitor visitor) throws IOException {
-        try (InputStream in = unzip(file)) {
-            Tar.read(
-                    in,
-                    (name, size, content) -> {
-                        if (name.equals(STATE)) {
-                            StateFile.read(content, visitor);
-                        }
-                    });
+        try (var tar = new TarArchiveInputStream(unzip(file))) {
+            for (TarArchiveEntry entry; (entry = tar.getNextEntry()) != null; ) {
+                if (entry.getName().equals(STATE)) {
+                    StateFile.read(tar, visitor);
+                }
+            }
         }
     }
 

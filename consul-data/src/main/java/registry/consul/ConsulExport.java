@@ -12,11 +12,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.DigestOutputStream;
 import java.security.MessageDigest;
+import java.time.Instant;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.zip.GZIPOutputStream;
+import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
+import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.io.function.IOBiConsumer;
 import org.jspecify.annotations.Nullable;
 import org.msgpack.core.MessagePack;
@@ -55,26 +58,36 @@ public final class ConsulExport {
                                     ConsulArchive.META,
                                     hex(digest.digest()),
                                     ConsulArchive.STATE);
-            long now = System.currentTimeMillis() / 1000;
-            try (OutputStream out = new GZIPOutputStream(PrivateFiles.create(target), 1 << 16);
-                    InputStream state = Files.newInputStream(rows)) {
-                add(out, ConsulArchive.META, meta, now);
-                Tar.writeHeader(out, ConsulArchive.STATE, Files.size(rows), now);
-                state.transferTo(out);
-                Tar.writePadding(out, Files.size(rows));
-                add(out, ConsulArchive.SUMS, sums.getBytes(StandardCharsets.US_ASCII), now);
-                Tar.writeEnd(out);
+            try (var tar =
+                    new TarArchiveOutputStream(
+                            new GZIPOutputStream(PrivateFiles.create(target), 1 << 16))) {
+                // The ustar header cannot express a size of 8 GiB or more.
+                tar.setBigNumberMode(TarArchiveOutputStream.BIGNUMBER_POSIX);
+                add(tar, ConsulArchive.META, meta);
+                tar.putArchiveEntry(entry(ConsulArchive.STATE, Files.size(rows)));
+                Files.copy(rows, tar);
+                tar.closeArchiveEntry();
+                add(tar, ConsulArchive.SUMS, sums.getBytes(StandardCharsets.US_ASCII));
             }
         } finally {
             Files.deleteIfExists(rows);
         }
     }
 
-    private static void add(OutputStream out, String name, byte[] content, long now)
+    private static void add(TarArchiveOutputStream tar, String name, byte[] content)
             throws IOException {
-        Tar.writeHeader(out, name, content.length, now);
-        out.write(content);
-        Tar.writePadding(out, content.length);
+        tar.putArchiveEntry(entry(name, content.length));
+        tar.write(content);
+        tar.closeArchiveEntry();
+    }
+
+    private static TarArchiveEntry entry(String name, long size) {
+        var entry = new TarArchiveEntry(name);
+        entry.setSize(size);
+        entry.setMode(0600);
+        // A fractional time would add a pax header.
+        entry.setModTime(Instant.now().getEpochSecond() * 1000);
+        return entry;
     }
 
     private static String hex(byte[] digest) {

@@ -11,6 +11,8 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.zip.GZIPInputStream;
+import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
+import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 import registry.api.json.Json;
 import registry.server.TestServer;
 import registry.server.snapshot.RestoreUploader;
@@ -33,13 +35,14 @@ final class ConsulFiles {
                         new GZIPInputStream(
                                 Files.newInputStream(
                                         DIRECTORY.resolve(name + "-data-dir.tar.gz"))))) {
-            Tar.read(
-                    in,
-                    (path, size, content) -> {
-                        Path file = to.resolve(path);
-                        Files.createDirectories(file.getParent());
-                        Files.copy(content, file);
-                    });
+            var tar = new TarArchiveInputStream(in);
+            for (TarArchiveEntry entry; (entry = tar.getNextEntry()) != null; ) {
+                if (entry.isFile()) {
+                    Path file = to.resolve(entry.getName());
+                    Files.createDirectories(file.getParent());
+                    Files.copy(tar, file);
+                }
+            }
         }
         return to.resolve(name);
     }
@@ -48,13 +51,12 @@ final class ConsulFiles {
     static byte[] state(Path archive) throws IOException {
         var state = new ByteArrayOutputStream();
         try (InputStream in = new GZIPInputStream(Files.newInputStream(archive))) {
-            Tar.read(
-                    in,
-                    (name, size, content) -> {
-                        if (name.equals("state.bin")) {
-                            content.transferTo(state);
-                        }
-                    });
+            var tar = new TarArchiveInputStream(in);
+            for (TarArchiveEntry entry; (entry = tar.getNextEntry()) != null; ) {
+                if (entry.getName().equals("state.bin")) {
+                    tar.transferTo(state);
+                }
+            }
         }
         return state.toByteArray();
     }

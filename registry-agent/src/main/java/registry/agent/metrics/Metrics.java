@@ -92,6 +92,9 @@ public final class Metrics {
         }
     }
 
+    /** The maximum number of values that statsd receives for one series and interval. */
+    private static final int MAX_STATSD_VALUES = 256;
+
     private final Telemetry telemetry;
     private final Series.Clock clock;
     private final long firstInterval;
@@ -196,10 +199,12 @@ public final class Metrics {
         intervals(counters, shown)
                 .forEach(all -> values.add(new Value(all.name(), all.labels(), all.sum(), "c")));
         samples.forEach((name, series) -> {
-            List<Float> kept = series.values(shown);
             int count = series.window(shown).count();
-            String type = kept.size() < count ? "ms|@" + (double) kept.size() / count : "ms";
-            kept.forEach(value -> values.add(new Value(name.text(), name.labelMap(), value, type)));
+            double[] sample = series.sample(Math.min(count, MAX_STATSD_VALUES));
+            String type = sample.length < count ? "ms|@" + (double) sample.length / count : "ms";
+            for (double value : sample) {
+                values.add(new Value(name.text(), name.labelMap(), value, type));
+            }
         });
         return values;
     }

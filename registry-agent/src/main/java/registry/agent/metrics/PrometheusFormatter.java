@@ -25,8 +25,9 @@ final class PrometheusFormatter {
 
     void summary(String name, SortedMap<String, String> labels, Series series) {
         String plain = head(name, "summary");
-        for (double quantile : QUANTILES) {
-            line(plain, labels, "quantile=\"" + quantile + "\"", series.quantile(quantile));
+        double[] values = series.quantiles(QUANTILES);
+        for (int i = 0; i < QUANTILES.length; i++) {
+            line(plain, labels, "quantile=\"" + QUANTILES[i] + "\"", values[i]);
         }
         line(plain + "_sum", labels, "", series.totalSum());
         line(plain + "_count", labels, "", series.totalCount());

@@ -1,19 +1,26 @@
 package registry.agent.metrics;
 
-import java.util.List;
-import java.util.stream.IntStream;
+import com.codahale.metrics.Reservoir;
+import com.codahale.metrics.SlidingTimeWindowArrayReservoir;
+import java.util.Arrays;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
- * One counter or one measured value: what came in the present interval and in the one before it,
- * and in all. Guarded by itself.
+ * A counter or a series of measurements. It keeps statistics for the current and the previous
+ * reporting interval, and totals since the agent started. For quantiles, it can also keep every
+ * value of the last ten seconds.
+ *
+ * <p>This class is thread-safe.
  */
 public final class Series {
-    /** Values that are kept for quantiles; those of the last seconds, when there were more. */
-    private static final int KEPT = 256;
+    /** The period that quantiles cover, as in Consul's Prometheus output. */
+    private static final int QUANTILE_WINDOW_SECONDS = 10;
 
-    private static final int KEPT_SECONDS = 10;
+    /** The reservoir stores integers, so values are stored in millionths. */
+    private static final double RESERVOIR_SCALE = 1e6;
 
-    /** What came in one interval; {@code count} 0 when nothing did. */
+    /** The statistics of one reporting interval. */
     record Window(long interval, int count, double sum, double squares, double min, double max) {
         static Window empty(long interval) {
             return new Window(interval, 0, 0, 0, 0, 0);
@@ -33,64 +40,91 @@ public final class Series {
             return count == 0 ? 0 : sum / count;
         }
 
-        /** Of a sample, not of the whole: as Consul's. */
+        /** Returns the sample standard deviation, which is what Consul reports. */
         double deviation() {
             double spread = count * squares - sum * sum;
             return count < 2 ? 0 : Math.sqrt(Math.max(0, spread) / ((double) count * (count - 1)));
         }
     }
 
-    private final Clock clock;
-    private final float[] kept;
-    private final long[] keptAt;
-    private int next;
-    private Window present = Window.empty(0);
-    private Window before = Window.empty(-1);
-    private long totalCount;
-    private double totalSum;
-    private long lastMillis;
-
+    /** The wall clock, in milliseconds since the epoch. */
     interface Clock {
         long millis();
     }
 
-    Series(Clock clock, boolean quantiles) {
-        this.clock = clock;
-        kept = new float[quantiles ? KEPT : 0];
-        keptAt = new long[kept.length];
+    /**
+     * Counts only the forward steps of the wall clock. After a step backward, the reservoir would
+     * otherwise keep every value until the clock had caught up.
+     */
+    private static final class ForwardClock extends com.codahale.metrics.Clock {
+        private final Clock wallClock;
+        private long previousMillis;
+        private long elapsedMillis;
+
+        ForwardClock(Clock wallClock) {
+            this.wallClock = wallClock;
+            this.previousMillis = wallClock.millis();
+        }
+
+        @Override
+        public synchronized long getTick() {
+            long now = wallClock.millis();
+            elapsedMillis +=
+                    Math.clamp(now - previousMillis, 0, 2 * QUANTILE_WINDOW_SECONDS * 1000);
+            previousMillis = now;
+            return TimeUnit.MILLISECONDS.toNanos(elapsedMillis);
+        }
     }
 
+    private final Clock clock;
+    private final @Nullable Reservoir recentValues;
+    private Window current = Window.empty(0);
+    private Window previous = Window.empty(-1);
+    private long totalCount;
+    private double totalSum;
+    private long lastMillis;
+
+    Series(Clock clock, boolean keepsQuantiles) {
+        this.clock = clock;
+        recentValues =
+                keepsQuantiles
+                        ? new SlidingTimeWindowArrayReservoir(
+                                QUANTILE_WINDOW_SECONDS, TimeUnit.SECONDS, new ForwardClock(clock))
+                        : null;
+    }
+
+    /** Increments a counter by one. */
     public void count() {
         add(1);
     }
 
-    /** The time since a moment of {@link System#nanoTime}, in milliseconds. */
-    public void measureSince(long beginNanos) {
-        add((System.nanoTime() - beginNanos) / 1e6);
+    /** Records the milliseconds that have passed since a reading of {@link System#nanoTime}. */
+    public void measureSince(long startNanos) {
+        add((System.nanoTime() - startNanos) / 1e6);
     }
 
     synchronized void add(double value) {
         long now = clock.millis();
         long interval = now / Metrics.INTERVAL_MILLIS;
-        if (interval != present.interval()) {
-            before = present;
-            present = Window.empty(interval);
+        if (interval != current.interval()) {
+            previous = current;
+            current = Window.empty(interval);
         }
-        present = present.plus(value);
+        current = current.plus(value);
         totalCount++;
         totalSum += value;
         lastMillis = now;
-        if (kept.length > 0) {
-            kept[next] = (float) value;
-            keptAt[next] = now;
-            next = (next + 1) % KEPT;
+        if (recentValues != null) {
+            recentValues.update(Math.round(value * RESERVOIR_SCALE));
         }
     }
 
-    synchronized Window window(long wanted) {
-        return wanted == present.interval()
-                ? present
-                : wanted == before.interval() ? before : Window.empty(wanted);
+    /** Returns the statistics of an interval, which are empty unless it is one of the last two. */
+    synchronized Window window(long interval) {
+        if (interval == current.interval()) {
+            return current;
+        }
+        return interval == previous.interval() ? previous : Window.empty(interval);
     }
 
     synchronized long totalCount() {
@@ -101,32 +135,41 @@ public final class Series {
         return totalSum;
     }
 
-    /** The values of an interval that are kept. */
-    synchronized List<Float> values(long wanted) {
-        return IntStream.range(0, kept.length)
-                .filter(at -> keptAt[at] / Metrics.INTERVAL_MILLIS == wanted)
-                .mapToObj(at -> kept[at])
-                .toList();
-    }
-
-    /** When the last value came; 0 when none has. */
+    /** Returns the wall-clock time of the last value, or 0 if there has been none. */
     synchronized long lastMillis() {
         return lastMillis;
     }
 
-    /** What so many of the last seconds' values are at most; NaN when there was none. */
-    synchronized double quantile(double part) {
-        long oldest = clock.millis() - KEPT_SECONDS * 1000L;
-        double[] recent =
-                IntStream.range(0, kept.length)
-                        .filter(at -> keptAt[at] > oldest)
-                        .mapToDouble(at -> kept[at])
-                        .sorted()
-                        .toArray();
-        return recent.length == 0
-                ? Double.NaN
-                : recent[
-                        Math.clamp(
-                                (int) Math.ceil(part * recent.length) - 1, 0, recent.length - 1)];
+    /**
+     * Returns the nearest-rank quantiles of the last ten seconds, or NaN for each if there was no
+     * value in that time.
+     *
+     * @param fractions each greater than 0 and at most 1
+     */
+    double[] quantiles(double... fractions) {
+        long[] sorted = sortedValues();
+        return Arrays.stream(fractions)
+                .map(fraction ->
+                        sorted.length == 0
+                                ? Double.NaN
+                                : sorted[(int) Math.ceil(fraction * sorted.length) - 1]
+                                        / RESERVOIR_SCALE)
+                .toArray();
+    }
+
+    /** Returns at most {@code maxCount} values of the last ten seconds, at evenly spaced ranks. */
+    double[] sample(int maxCount) {
+        long[] sorted = sortedValues();
+        var sample = new double[Math.min(sorted.length, maxCount)];
+        Arrays.setAll(
+                sample,
+                i ->
+                        sorted[(int) ((i + 1L) * sorted.length / sample.length) - 1]
+                                / RESERVOIR_SCALE);
+        return sample;
+    }
+
+    private long[] sortedValues() {
+        return recentValues == null ? new long[0] : recentValues.getSnapshot().getValues();
     }
 }

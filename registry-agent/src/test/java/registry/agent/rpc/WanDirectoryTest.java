@@ -201,6 +201,7 @@ class WanDirectoryTest {
         assertThat(there.writes).singleElement().extracting(RequestId::number).isEqualTo(1L);
         assertThatThrownBy(() -> read(client.in("dc3"))).hasMessage("No path to datacenter");
 
+        await().until(() -> !datacenters.members().isEmpty());
         Member server = datacenters.members().getFirst();
         assertThat(server.addr()).isEqualTo("127.0.0.1");
         assertThat(server.status()).isEqualTo(Member.ALIVE);

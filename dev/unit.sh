@@ -1,0 +1,25 @@
+#!/bin/sh
+# Runs one unit test class or method without the format check, Error Prone or packaging.
+# Usage: dev/unit.sh CLASS[#METHOD] MAVEN-COMMAND...
+set -eu
+
+test=$1
+shift
+class=${test%%#*}
+if [ -z "$class" ]; then
+    echo "Name the test to run, for example: make unit T=KvEndpointTest" >&2
+    exit 2
+fi
+case $class in
+*IT)
+    echo "$class is an integration test. Run it with: make it T=$test" >&2
+    exit 2
+    ;;
+esac
+
+modules=$(find ./*/src/test/java -name "$class.java" | cut -d/ -f2 | sort -u | paste -sd, -)
+if [ -z "$modules" ]; then
+    echo "No test class matches \"$class\". Expected a class name such as KvEndpointTest." >&2
+    exit 2
+fi
+exec "$@" -Punit -pl "$modules" -am test -Dtest="$test"
