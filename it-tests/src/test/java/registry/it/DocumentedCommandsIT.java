@@ -7,7 +7,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Assumptions;
@@ -15,8 +17,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs each block of the documentation that is marked {@code sh run}, as it stands, on a machine
- * with one server and the service {@code web}.
+ * Runs each block of the documentation that is marked {@code sh run}, unchanged, on a host with one
+ * server and the service {@code web}. A block that appears on several pages runs once.
  */
 final class DocumentedCommandsIT {
     private static final Pattern BLOCK =
@@ -27,10 +29,13 @@ final class DocumentedCommandsIT {
             {"service": {"name": "web", "port": 8500, "check": {"tcp": "127.0.0.1:8500", "interval": "1s"}}}
             """;
 
+    /** The slowest block starts a cluster of four agents. */
+    private static final Duration BLOCK_TIMEOUT = Duration.ofMinutes(3);
+
     @TempDir private Path folder;
 
     @Test
-    void theBlocksOfThePagesWorkAsTheyStand() throws Exception {
+    void everyDocumentedBlockSucceeds() throws Exception {
         try (Sandbox sandbox = Sandbox.open()) {
             Path web = Files.writeString(folder.resolve("web.json"), WEB);
             sh(
@@ -50,14 +55,15 @@ final class DocumentedCommandsIT {
                 await().atMost(Duration.ofSeconds(60))
                         .until(() -> sandbox.sh("registry why web").exit() == 0);
                 sh(sandbox, "cd /tmp/guide; registry snapshot save backup.snap");
-                int run = 0;
+                Set<String> executed = new HashSet<>();
                 for (Path page : pages()) {
                     for (String block : blocks(page)) {
-                        sh(sandbox, "cd /tmp/guide; PATH=/usr/local/bin:$PATH; " + block);
-                        run++;
+                        if (executed.add(block)) {
+                            sh(sandbox, "cd /tmp/guide; PATH=/usr/local/bin:$PATH; " + block);
+                        }
                     }
                 }
-                assertThat(run).isGreaterThan(15);
+                assertThat(executed).hasSizeGreaterThan(25);
             } finally {
                 agent.destroy();
                 agent.waitFor();
@@ -83,9 +89,16 @@ final class DocumentedCommandsIT {
                 .toList();
     }
 
-    private void sh(Sandbox sandbox, String script) throws IOException {
+    private void sh(Sandbox sandbox, String script) throws IOException, InterruptedException {
         Path file = Files.writeString(folder.resolve("block.sh"), script);
-        Launcher.Result result = sandbox.sh("bash -e " + file);
-        assertThat(result.exit()).as("%s\n%s", script, result.all()).isZero();
+        Path output = folder.resolve("block.log");
+        Process shell = sandbox.start("bash -e " + file + " </dev/null", output);
+        try {
+            boolean succeeded = shell.waitFor(BLOCK_TIMEOUT) && shell.exitValue() == 0;
+            assertThat(succeeded).as("%s\n%s", script, Files.readString(output)).isTrue();
+        } finally {
+            shell.descendants().forEach(ProcessHandle::destroyForcibly);
+            shell.destroyForcibly();
+        }
     }
 }
