@@ -246,7 +246,10 @@ class FailureDetector {
                                 peer.address));
     }
 
-    /** Reports one neighbor whose heartbeats are missing, preferably a server, or that none is. */
+    /**
+     * Reports one neighbor whose heartbeats are missing, preferring a server, or reports that no
+     * heartbeats are missing.
+     */
     private void reportMissingHeartbeats() {
         MemberRecord neighbor =
                 neighbors().stream()

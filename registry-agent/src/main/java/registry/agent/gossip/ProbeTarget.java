@@ -29,10 +29,10 @@ final class ProbeTarget {
 
     boolean wasHeard;
 
-    /** When the last heartbeat arrived over UDP. */
+    /** The arrival time of the last UDP heartbeat. */
     long heartbeatAt;
 
-    /** When the process first responded to a ping while its heartbeats were overdue. */
+    /** The time when the process first responded to a ping while its heartbeats were overdue. */
     long firstAckWithoutHeartbeatAt = NEVER;
 
     /** Whether the process keeps responding to pings although its heartbeats do not arrive. */

@@ -66,8 +66,8 @@ import registry.haproxy.runtime.Statistics;
  *       command, force a reload.
  *   <li>If all servers were read, render {@code haproxy.cfg} and the server state file. In the
  *       background, {@link ConfigUpdater} writes them and {@link Reloader} reloads HAProxy if its
- *       version differs from the desired one. Also close the connections to {@link
- *       UnresponsiveServers} and those that are due in {@link OldWorkers}.
+ *       version differs from the desired one. Also abort requests to {@link UnresponsiveServers}
+ *       and close drained connections in {@link OldWorkers}.
  *   <li>In a full pass, advance any {@link WriterHandover} and persist the desired state.
  *   <li>In a full pass, also update the {@link RouteMaps}, and check error rates, certificates and
  *       connection limits.
@@ -84,7 +84,7 @@ import registry.haproxy.runtime.Statistics;
 public final class Reconciler implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(Reconciler.class);
 
-    /** How long before its expiration a certificate is reported. */
+    /** The period before a certificate's expiration in which it is reported. */
     private static final Duration CERTIFICATE_WARNING_PERIOD = Duration.ofDays(2);
 
     /** A margin for the rounding of HAProxy's timestamps and the delay before a slot is freed. */
