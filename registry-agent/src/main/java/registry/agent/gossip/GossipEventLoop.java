@@ -124,9 +124,9 @@ final class GossipEventLoop extends Protocol {
         }
     }
 
-    private void step(long now, ProtocolEvent input) {
+    private void step(long now, ProtocolEvent event) {
         try {
-            for (ProtocolAction action : membership.step(now, input)) {
+            for (ProtocolAction action : membership.step(now, event)) {
                 try {
                     execute(action);
                 } catch (RuntimeException e) {
@@ -135,7 +135,7 @@ final class GossipEventLoop extends Protocol {
             }
         } catch (RuntimeException e) {
             log.error(
-                    "failed to process gossip event: type=" + input.getClass().getSimpleName(), e);
+                    "failed to process gossip event: type=" + event.getClass().getSimpleName(), e);
         }
     }
 
@@ -145,20 +145,20 @@ final class GossipEventLoop extends Protocol {
      * Queues an event without blocking. May be called from any thread, even before {@link #start}.
      * A heartbeat does not wake the event loop and is processed before the next tick.
      */
-    void accept(ProtocolEvent input) {
-        enqueue(input, 0);
+    void accept(ProtocolEvent event) {
+        enqueue(event, 0);
     }
 
     /** Queues a datagram, or drops it if the queue is full. */
-    private void acceptDatagram(ProtocolEvent input) {
+    private void acceptDatagram(ProtocolEvent event) {
         if (queueSpace.tryAcquire(EVENT_OVERHEAD_BYTES)) {
-            enqueue(input, EVENT_OVERHEAD_BYTES);
+            enqueue(event, EVENT_OVERHEAD_BYTES);
         }
     }
 
-    private void enqueue(ProtocolEvent input, int bytes) {
-        tasks.add(new Task(now(), input, bytes));
-        if (!(input instanceof ProtocolEvent.Packet(Datagram datagram, var from))
+    private void enqueue(ProtocolEvent event, int bytes) {
+        tasks.add(new Task(now(), event, bytes));
+        if (!(event instanceof ProtocolEvent.Packet(Datagram datagram, var from))
                 || datagram.kind() != Datagram.Kind.HEARTBEAT) {
             LockSupport.unpark(thread);
         }

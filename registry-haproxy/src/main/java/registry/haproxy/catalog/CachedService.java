@@ -91,7 +91,7 @@ final class CachedService {
         boolean isFirst = lastResponseAt == null;
         if (emptySince == null) {
             lastGood.forEach(
-                    member -> recent.put(member.endpoint(), new RecentInstance(member, now)));
+                    instance -> recent.put(instance.endpoint(), new RecentInstance(instance, now)));
         } else if (isDeregistered(now)) {
             lastGood = List.of();
         }
@@ -107,7 +107,7 @@ final class CachedService {
         boolean indexWentBackward = Long.compareUnsigned(newIndex, index) < 0;
         index = indexWentBackward && response.instances().isEmpty() ? DATA_LOST_INDEX : newIndex;
         if (!response.instances().isEmpty()) {
-            response.instances().forEach(member -> recent.remove(member.endpoint()));
+            response.instances().forEach(instance -> recent.remove(instance.endpoint()));
             lastGood = response.instances();
             emptySince = null;
             deregisteredSince = null;
@@ -132,7 +132,7 @@ final class CachedService {
     /** Keeps only the matching instances, and returns whether any were removed. */
     private boolean retain(Predicate<Endpoint> kept) {
         int before = lastGood.size();
-        lastGood = lastGood.stream().filter(member -> kept.test(member.endpoint())).toList();
+        lastGood = lastGood.stream().filter(instance -> kept.test(instance.endpoint())).toList();
         return lastGood.size() < before;
     }
 
@@ -147,7 +147,7 @@ final class CachedService {
                 && !name().equals(other.name())
                 && retain(endpoint ->
                         other.lastGood.stream()
-                                .noneMatch(member -> member.endpoint().equals(endpoint)));
+                                .noneMatch(instance -> instance.endpoint().equals(endpoint)));
     }
 
     private String name() {
@@ -195,15 +195,15 @@ final class CachedService {
         }
         List<DesiredServer> instances = new ArrayList<>();
         Set<Endpoint> draining = new HashSet<>();
-        for (DesiredServer member : lastGood) {
-            if (!member.draining()) {
-                instances.add(member);
+        for (DesiredServer instance : lastGood) {
+            if (!instance.draining()) {
+                instances.add(instance);
                 continue;
             }
-            draining.add(member.endpoint());
-            drainingSince.putIfAbsent(member.endpoint(), now);
-            if (!isExpired(member.endpoint(), service, now)) {
-                instances.add(member);
+            draining.add(instance.endpoint());
+            drainingSince.putIfAbsent(instance.endpoint(), now);
+            if (!isExpired(instance.endpoint(), service, now)) {
+                instances.add(instance);
             }
         }
         drainingSince.keySet().retainAll(draining);
@@ -242,18 +242,18 @@ final class CachedService {
         resolved.forEach((host, address) ->
                 root.withObjectProperty("resolved").put(host, address.getHostAddress()));
         ArrayNode instances = root.putArray("members");
-        for (DesiredServer member :
+        for (DesiredServer instance :
                 deregisteredSince == null ? lastGood : List.<DesiredServer>of()) {
             ObjectNode row =
                     instances
                             .addObject()
-                            .put("address", member.endpoint().addressText())
-                            .put("port", member.endpoint().port())
-                            .put("weight", member.weight())
-                            .put("draining", member.draining())
-                            .put("name", member.name())
-                            .put("subset", member.subset());
-            Instant since = drainingSince.get(member.endpoint());
+                            .put("address", instance.endpoint().addressText())
+                            .put("port", instance.endpoint().port())
+                            .put("weight", instance.weight())
+                            .put("draining", instance.draining())
+                            .put("name", instance.name())
+                            .put("subset", instance.subset());
+            Instant since = drainingSince.get(instance.endpoint());
             if (since != null) {
                 row.put("drainingSince", since.toEpochMilli());
             }

@@ -436,7 +436,8 @@ public final class ConfigRenderer {
      * host first, then the wildcard for its parent domain, and then any host.
      */
     private void sharedFrontend(StringBuilder out, FrontendConfig shared) {
-        String lookUp = ",concat(,txn.route_path,/),map_beg(" + config.mapFile(shared.key()) + ")";
+        String mapLookup =
+                ",concat(,txn.route_path,/),map_beg(" + config.mapFile(shared.key()) + ")";
         String unless = " unless { var(txn.route) -m found }";
         frontend(out, shared.key(), Mode.HTTP);
         shared.bind().forEach(bind -> line(out, "bind " + bind + tls(shared.tls(), Mode.HTTP)));
@@ -444,10 +445,10 @@ public final class ConfigRenderer {
         shared.frontend().stream().filter(selectsBackend.negate()).forEach(raw -> line(out, raw));
         line(out, "http-request set-var(txn.route_host) req.hdr(host),field(1,:),lower");
         line(out, "http-request set-var(txn.route_path) path");
-        line(out, "http-request set-var(txn.route) var(txn.route_host)" + lookUp);
+        line(out, "http-request set-var(txn.route) var(txn.route_host)" + mapLookup);
         String domain = "var(txn.route_host),regsub(^[^.]*,*)";
-        line(out, "http-request set-var(txn.route) " + domain + lookUp + unless);
-        line(out, "http-request set-var(txn.route) str(*)" + lookUp + unless);
+        line(out, "http-request set-var(txn.route) " + domain + mapLookup + unless);
+        line(out, "http-request set-var(txn.route) str(*)" + mapLookup + unless);
         List<String> selections = shared.frontend().stream().filter(selectsBackend).toList();
         selections.forEach(raw -> line(out, raw));
         line(out, "use_backend %[var(txn.route)] if { var(txn.route) -m found }");
