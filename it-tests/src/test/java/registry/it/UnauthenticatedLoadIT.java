@@ -151,7 +151,8 @@ final class UnauthenticatedLoadIT {
 
     /** The handshake of an agent, and a call whose body has this length. */
     private static byte[] frame(int length) {
-        byte[] handshake = ByteArrays.of(0x52475354, (byte) 1, (byte) 2, "", "stranger", "");
+        byte[] handshake =
+                ByteArrays.of(0x52475354, (byte) 1, (byte) 2, "", "stranger", "", (byte) 0);
         return ByteBuffer.allocate(handshake.length + 14)
                 .put(handshake)
                 .putInt(10 + length)

@@ -57,7 +57,8 @@ public final class RpcProtocols {
                 MAX_QUEUE_BYTES,
                 Thread.ofVirtual().name("rpc-connection-", 0).factory(),
                 id == LAN ? Role.CLIENT : Role.FEDERATED,
-                id == LAN);
+                id == LAN,
+                0);
     }
 
     private record ClientHandler(Consumer<PeerConnection> onChange)

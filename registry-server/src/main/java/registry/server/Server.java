@@ -110,7 +110,11 @@ public final class Server implements ServerClient, AutoCloseable {
         Proposer proposer =
                 waking(
                         new MemoryAdmissionControl(
-                                log, store, this.consensus, heap, Features.tables()));
+                                log.gatedByFeatureLevel(store),
+                                store,
+                                this.consensus,
+                                heap,
+                                Features.tables()));
         retryFence = new RetryFence(store::current, log::propose);
         allowsAnonymous =
                 !config.acl().enabled() || config.acl().defaultPolicy() != DefaultPolicy.DENY;

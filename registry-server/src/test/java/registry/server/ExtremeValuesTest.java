@@ -62,6 +62,7 @@ import registry.server.snapshot.RestoreOp;
 import registry.server.snapshot.SnapshotEndpoint;
 import registry.server.state.Op;
 import registry.server.txn.TxnEndpoint;
+import registry.server.upgrade.FeatureLevelOp;
 
 /**
  * Property test: every accepted command can be written to a snapshot and read back.
@@ -391,6 +392,11 @@ class ExtremeValuesTest {
                         op = Json.read(json.object(type).getBytes(UTF_8), type);
                     } catch (UncheckedIOException e) {
                         continue; // A number is out of range, or a required field is null.
+                    }
+                    if (op instanceof FeatureLevelOp.Raise(int level)
+                            && level > Features.SUPPORTED_LEVEL) {
+                        neverApplied.remove(type);
+                        continue; // It stops the server by design.
                     }
                     boolean deduplicated = !firstPass && i % 3 == 0;
                     RequestId id = deduplicated ? new RequestId("client", ++number, number) : null;

@@ -80,7 +80,8 @@ public final class ServerMonitor implements AutoCloseable {
                 2 * MAX_FRAME_BYTES,
                 Thread.ofVirtual().name("identity-connection-", 0).factory(),
                 Role.CLIENT,
-                false);
+                false,
+                0);
     }
 
     /**

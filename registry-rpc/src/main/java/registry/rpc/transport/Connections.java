@@ -90,7 +90,8 @@ final class Connections implements AutoCloseable {
     }
 
     PeerHandshake handshake(Protocol protocol, String to) {
-        return new PeerHandshake(protocol.id(), cluster.get(), protocol.self(), to);
+        return new PeerHandshake(
+                protocol.id(), cluster.get(), protocol.self(), to, protocol.featureLevel());
     }
 
     /** Returns whether a peer's handshake is for this node and, if required, for its cluster. */

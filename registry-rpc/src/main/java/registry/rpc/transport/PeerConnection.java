@@ -174,6 +174,7 @@ public final class PeerConnection {
 
     private final String peer;
     private final String cluster;
+    private final int featureLevel;
     private final boolean ofServer;
     private final Protocol protocol;
 
@@ -224,6 +225,7 @@ public final class PeerConnection {
             long pingNanos) {
         this.peer = handshake.from();
         this.cluster = handshake.cluster();
+        this.featureLevel = handshake.featureLevel();
         this.ofServer = ofServer;
         this.protocol = protocol;
         this.socket = stream.socket();
@@ -250,6 +252,11 @@ public final class PeerConnection {
     /** Returns the cluster ID in the peer's handshake. */
     String cluster() {
         return cluster;
+    }
+
+    /** Returns the {@link Protocol#featureLevel} in the peer's handshake. */
+    public int featureLevel() {
+        return featureLevel;
     }
 
     Protocol protocol() {

@@ -7,20 +7,22 @@ import java.nio.charset.StandardCharsets;
 import registry.common.util.ByteArrays;
 
 /**
- * The first message of both ends. Layout: magic (4), version (1), protocol (1), then cluster,
- * sender and receiver, each as length (1) and UTF-8.
+ * The first message in each direction. It consists of a magic number (4 bytes), the version (1) and
+ * the protocol (1); the cluster, the sender and the receiver, each as a length (1) and UTF-8; and
+ * the feature level (1).
  *
- * @param protocol {@link Protocol#id} of the messages that follow
- * @param cluster ID of the sender's cluster; empty while it has none
- * @param from ID of the sender, of the kind that the protocol uses
- * @param to ID of the intended receiver; empty for any
+ * @param protocol the {@link Protocol#id} of the following messages
+ * @param cluster the sender's cluster ID, or an empty string if it has none yet
+ * @param from the sender's ID, of the kind that the protocol uses
+ * @param to the ID of the intended receiver, or an empty string for any receiver
+ * @param featureLevel the sender's {@link Protocol#featureLevel}
  */
-record PeerHandshake(byte protocol, String cluster, String from, String to) {
+record PeerHandshake(byte protocol, String cluster, String from, String to, int featureLevel) {
     private static final int MAGIC = 0x52475354;
     private static final byte VERSION = 1;
 
     byte[] bytes() {
-        return ByteArrays.of(MAGIC, VERSION, protocol, cluster, from, to);
+        return ByteArrays.of(MAGIC, VERSION, protocol, cluster, from, to, (byte) featureLevel);
     }
 
     /**
@@ -35,7 +37,8 @@ record PeerHandshake(byte protocol, String cluster, String from, String to) {
             throw new ProtocolException(
                     "handshake of version " + version + ", expected " + VERSION);
         }
-        return new PeerHandshake(in.readByte(), text(in), text(in), text(in));
+        return new PeerHandshake(
+                in.readByte(), text(in), text(in), text(in), in.readUnsignedByte());
     }
 
     private static String text(DataInputStream in) throws IOException {

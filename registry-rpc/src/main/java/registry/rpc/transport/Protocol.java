@@ -17,6 +17,8 @@ import registry.rpc.encryption.Admission.Role;
  * @param needs the lowest role that an incoming peer must have
  * @param isClusterScoped whether both ends must have the same cluster ID for as long as the
  *     connection is open
+ * @param featureLevel the highest feature level that this end supports, or 0 if the protocol does
+ *     not replicate data
  */
 public record Protocol(
         byte id,
@@ -26,7 +28,8 @@ public record Protocol(
         int maxQueueBytes,
         ThreadFactory threads,
         Role needs,
-        boolean isClusterScoped) {
+        boolean isClusterScoped,
+        int featureLevel) {
     /** Creates a protocol that only members of the same cluster use. */
     public Protocol(
             byte id,
@@ -36,7 +39,7 @@ public record Protocol(
             int maxQueueBytes,
             ThreadFactory threads,
             Role needs) {
-        this(id, self, handler, maxFrameBytes, maxQueueBytes, threads, needs, true);
+        this(id, self, handler, maxFrameBytes, maxQueueBytes, threads, needs, true, 0);
     }
 
     /**

@@ -178,7 +178,7 @@ class TransportKeysTest {
             Handshake.Session session =
                     Handshake.dial(context, ring(ONE).all(), socket.getInputStream(), held);
             beforeProof.call();
-            session.out().write(new PeerHandshake((byte) 7, "", "x", "").bytes());
+            session.out().write(new PeerHandshake((byte) 7, "", "x", "", 0).bytes());
             session.out().flush();
             try {
                 PeerHandshake.read(new DataInputStream(session.in()));
@@ -197,7 +197,7 @@ class TransportKeysTest {
         InetSocketAddress at = serve(ring(ONE));
         try (var stranger = new Socket(at.getAddress(), at.getPort())) {
             stranger.setSoTimeout((int) SECONDS.toMillis(20));
-            var hello = new PeerHandshake((byte) 7, "", "x", "");
+            var hello = new PeerHandshake((byte) 7, "", "x", "", 0);
             stranger.getOutputStream().write(hello.bytes());
             stranger.getOutputStream().write("x".repeat(100).getBytes(UTF_8));
             assertThat(read(stranger)).isZero();

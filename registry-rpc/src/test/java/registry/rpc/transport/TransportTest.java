@@ -235,7 +235,7 @@ class TransportTest {
             Socket socket = frozen.accept();
             PeerHandshake.read(new DataInputStream(socket.getInputStream()));
             socket.getOutputStream()
-                    .write(new PeerHandshake(ECHO, "c1", "frozen", "client").bytes());
+                    .write(new PeerHandshake(ECHO, "c1", "frozen", "client", 0).bytes());
             PeerConnection peerConnection = link(peer);
             byte[] body = new byte[64 << 10];
             List<CompletableFuture<byte[]>> calls = new ArrayList<>();
@@ -266,7 +266,8 @@ class TransportTest {
             }
         }
         try (Socket socket = new Socket(address.getAddress(), address.getPort())) {
-            socket.getOutputStream().write(new PeerHandshake(ECHO, "c1", "liar", "server").bytes());
+            socket.getOutputStream()
+                    .write(new PeerHandshake(ECHO, "c1", "liar", "server", 0).bytes());
             PeerHandshake.read(new DataInputStream(socket.getInputStream()));
             new DataOutputStream(socket.getOutputStream()).writeInt(Integer.MAX_VALUE);
             socket.setSoTimeout(5000);
@@ -314,7 +315,7 @@ class TransportTest {
         socket.bind(new InetSocketAddress(from, 0));
         socket.connect(address);
         String self = from + ":" + socket.getLocalPort();
-        socket.getOutputStream().write(new PeerHandshake(ECHO, "c1", self, "server").bytes());
+        socket.getOutputStream().write(new PeerHandshake(ECHO, "c1", self, "server", 0).bytes());
         PeerHandshake.read(new DataInputStream(socket.getInputStream()));
         var frame = ByteBuffer.allocate(14 + sent).putInt(10 + length).put((byte) 2);
         socket.getOutputStream().write(frame.array());
@@ -445,7 +446,7 @@ class TransportTest {
             assertThat(server.listen(address)).isEqualTo(address);
             try (Socket socket = new Socket(address.getAddress(), address.getPort())) {
                 socket.getOutputStream()
-                        .write(new PeerHandshake(ECHO, "c1", "client", "server").bytes());
+                        .write(new PeerHandshake(ECHO, "c1", "client", "server", 0).bytes());
                 socket.setSoTimeout(5000);
                 assertThat(PeerHandshake.read(new DataInputStream(socket.getInputStream())).from())
                         .isEqualTo("server");
@@ -545,7 +546,8 @@ class TransportTest {
         socket.bind(new InetSocketAddress(from, 0));
         socket.connect(address, 1000);
         socket.setSoTimeout(2000);
-        socket.getOutputStream().write(new PeerHandshake((byte) 8, "c1", "peer", "server").bytes());
+        socket.getOutputStream()
+                .write(new PeerHandshake((byte) 8, "c1", "peer", "server", 0).bytes());
         return socket;
     }
 

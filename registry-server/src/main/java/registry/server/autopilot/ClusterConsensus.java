@@ -40,6 +40,7 @@ import registry.server.raft.JraftNode;
 import registry.server.raft.RaftListener;
 import registry.server.raft.RaftStorage;
 import registry.server.raft.StateMachine;
+import registry.server.state.FeatureLevels;
 
 /**
  * Consensus among the servers that gossip knows. It finds or founds the cluster first ({@link
@@ -52,6 +53,11 @@ public final class ClusterConsensus implements Consensus {
     private static final long PERIOD_MILLIS = 1_000;
     private static final long RETRY_MILLIS = 100;
     private static final long SEEK_SECONDS = 5;
+
+    /**
+     * The metadata key of the feature level that the cluster requires. Absent at the base level.
+     */
+    private static final String REQUIRED_LEVEL = "required_feature_level";
 
     private final ServerConfig config;
     private final RaftStorage disk;
@@ -105,7 +111,7 @@ public final class ClusterConsensus implements Consensus {
         this.seeks = seeks;
         this.listener = listener;
         this.directory = new ServerDirectory(config, disk, members);
-        this.voters = new VoterManager(disk, directory, config);
+        this.voters = new VoterManager(disk, directory, config, stateMachine::requiredFeatureLevel);
         this.thread = Thread.ofPlatform().daemon().name("cluster").unstarted(this::loop);
         this.monitor =
                 new ServerMonitor(
@@ -178,6 +184,9 @@ public final class ClusterConsensus implements Consensus {
         SortedMap<String, String> facts = facts().toMap();
         String room = MemoryAdmissionControl.fact(heap);
         facts.put(MemoryAdmissionControl.FACT, room);
+        if (stateMachine.requiredFeatureLevel() > FeatureLevels.BASE) {
+            facts.put(REQUIRED_LEVEL, String.valueOf(stateMachine.requiredFeatureLevel()));
+        }
         Set<String> unreached = ofRaft(now -> now.members().unreached(), Set.of());
         if (!unreached.isEmpty()) {
             facts.put(VoterManager.UNREACHED, String.join(",", new TreeSet<>(unreached)));
@@ -256,6 +265,9 @@ public final class ClusterConsensus implements Consensus {
                                     .formatted(join.clusterId()),
                             false);
             case Step.Join join -> {
+                if (reportIfTooOld(join.clusterId())) {
+                    return false;
+                }
                 log.info("joining a cluster: cluster_id={}", join.clusterId());
                 disk.bind(join.clusterId(), List.of());
                 takePart();
@@ -320,6 +332,7 @@ public final class ClusterConsensus implements Consensus {
         stopIfReplaced();
         learnPredecessors();
         reportOtherClusters();
+        reportIfTooOld(disk.clusterId());
         connect(group);
         group.maintain();
         if (!group.isLeader()) {
@@ -391,6 +404,47 @@ public final class ClusterConsensus implements Consensus {
         if (!facts.equals(reportedFacts)) {
             reportedFacts = Map.copyOf(facts);
         }
+    }
+
+    /**
+     * Logs an error and returns true if a cluster requires more than this server's feature level.
+     */
+    private boolean reportIfTooOld(String clusterId) {
+        int required =
+                responding().stream()
+                        .filter(server -> server.clusterId().equals(clusterId))
+                        .map(server -> server.facts().getOrDefault(REQUIRED_LEVEL, ""))
+                        .filter(level -> !level.isEmpty() && level.matches("\\d{1,3}"))
+                        .mapToInt(Integer::parseInt)
+                        .max()
+                        .orElse(FeatureLevels.BASE);
+        int supported = stateMachine.supportedFeatureLevel();
+        if (required > supported && reports.allows(REQUIRED_LEVEL)) {
+            log.error(
+                    "failed to join cluster: cluster_id={} error=\"{}\"",
+                    clusterId,
+                    FeatureLevels.tooOldMessage(required, supported));
+        }
+        return required > supported;
+    }
+
+    @Override
+    public List<PeerLevel> featureLevels() {
+        return ofRaft(
+                node ->
+                        node.members().peers().stream()
+                                .map(peer ->
+                                        new PeerLevel(
+                                                peer.id(),
+                                                directory.named(peer),
+                                                node.members().featureLevel(peer.id())))
+                                .toList(),
+                List.of());
+    }
+
+    @Override
+    public void withoutNewMembers(Runnable action) {
+        voters.withoutNewMembers(action);
     }
 
     @Override
@@ -507,9 +561,13 @@ public final class ClusterConsensus implements Consensus {
 
     @Override
     public SortedMap<String, String> stats() {
-        return ofRaft(
-                JraftNode::stats,
-                new TreeMap<>(Map.of("raft_id", disk.raftId(), "state", "Follower")));
+        SortedMap<String, String> stats =
+                ofRaft(
+                        JraftNode::stats,
+                        new TreeMap<>(Map.of("raft_id", disk.raftId(), "state", "Follower")));
+        stats.put("feature_level_required", String.valueOf(stateMachine.requiredFeatureLevel()));
+        stats.put("feature_level_supported", String.valueOf(stateMachine.supportedFeatureLevel()));
+        return stats;
     }
 
     @Override

@@ -5,11 +5,14 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -24,6 +27,7 @@ import registry.server.raft.Consensus.Peer;
 import registry.server.raft.JraftNode;
 import registry.server.raft.MemberChange;
 import registry.server.raft.RaftStorage;
+import registry.server.state.FeatureLevels;
 
 /**
  * Changes the members of the group, as its leader, by the rules of {@link VoterChangePlanner}, and
@@ -46,6 +50,14 @@ final class VoterManager {
     private final RaftStorage disk;
     private final ServerDirectory directory;
     private final Duration deadServerDelay;
+    private final IntSupplier requiredFeatureLevel;
+
+    /**
+     * Held while members change and while the feature level is raised. Otherwise an older server
+     * could become a voter between the check of all levels and the raise.
+     */
+    private final ReentrantLock membershipLock = new ReentrantLock();
+
     private volatile AutopilotConfig autopilot;
 
     /** When each learner had first caught up with this leader; for the thread {@code cluster}. */
@@ -57,7 +69,12 @@ final class VoterManager {
     /** The last log index at the previous call of {@link #transferIfDiskStalled}. */
     private long previousLastIndex = Long.MAX_VALUE;
 
-    VoterManager(RaftStorage disk, ServerDirectory directory, ServerConfig config) {
+    VoterManager(
+            RaftStorage disk,
+            ServerDirectory directory,
+            ServerConfig config,
+            IntSupplier requiredFeatureLevel) {
+        this.requiredFeatureLevel = requiredFeatureLevel;
         this.disk = disk;
         this.directory = directory;
         this.deadServerDelay = config.options().deadServerDelay();
@@ -142,6 +159,27 @@ final class VoterManager {
             return false;
         }
         handOverIfUnreached(leading);
+        if (!membershipLock.tryLock()) {
+            return false;
+        }
+        try {
+            return changeMembers(leading);
+        } finally {
+            membershipLock.unlock();
+        }
+    }
+
+    /** See {@link registry.server.raft.Consensus#withoutNewMembers}. */
+    void withoutNewMembers(Runnable action) {
+        membershipLock.lock();
+        try {
+            action.run();
+        } finally {
+            membershipLock.unlock();
+        }
+    }
+
+    private boolean changeMembers(JraftNode leading) {
         long now = System.nanoTime();
         // A learner that gossip misses is removed: who is here still has been healthy all along.
         readySince.keySet().retainAll(ids(leading, false));
@@ -152,7 +190,7 @@ final class VoterManager {
         }
         VoterChangePlanner group = group(leading, readyFor);
         List<MemberChange> changes =
-                group.next(candidates(group), disk.clusterId(), RaftStorage::isOf);
+                group.next(candidates(leading, group), disk.clusterId(), RaftStorage::isOf);
         for (MemberChange change : changes) {
             if (change instanceof MemberChange.AddVoter promoted) {
                 leading.members().change(new MemberChange.RemoveLearner(promoted.raftId()));
@@ -167,14 +205,22 @@ final class VoterManager {
         return !changes.isEmpty();
     }
 
-    /** Leaves out newcomers that are known only from gossip. */
-    private List<VoterChangePlanner.Candidate> candidates(VoterChangePlanner group) {
+    /** Leaves out newcomers that are known only from gossip, and non-voters that are too old. */
+    private List<VoterChangePlanner.Candidate> candidates(
+            JraftNode leading, VoterChangePlanner group) {
+        int required = requiredFeatureLevel.getAsInt();
         return directory.candidates().stream()
                 .filter(candidate -> {
                     String raftId = candidate.facts().raftId();
-                    return directory.isVerified(raftId)
-                            || group.voters().contains(raftId)
-                            || group.learners().contains(raftId);
+                    if (group.voters().contains(raftId)) {
+                        return true;
+                    }
+                    OptionalInt level = leading.members().featureLevel(raftId);
+                    // A learner stays while it reconnects.
+                    return group.learners().contains(raftId)
+                            ? level.orElse(required) >= required
+                            : directory.isVerified(raftId)
+                                    && level.orElse(FeatureLevels.BASE) >= required;
                 })
                 .toList();
     }

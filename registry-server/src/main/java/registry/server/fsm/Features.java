@@ -22,6 +22,7 @@ import registry.server.preparedquery.QueryFeature;
 import registry.server.session.SessionFeature;
 import registry.server.snapshot.SnapshotFeature;
 import registry.server.txn.TxnFeature;
+import registry.server.upgrade.UpgradeFeature;
 
 /** The list of all features, from which every other central list is derived. */
 public final class Features {
@@ -39,6 +40,7 @@ public final class Features {
                     new SnapshotFeature(),
                     new AutopilotFeature(),
                     new OperatorFeature(),
+                    new UpgradeFeature(),
                     new AclFeature(),
                     new HealthSummaryFeature());
 

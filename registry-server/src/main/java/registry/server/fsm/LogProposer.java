@@ -10,6 +10,8 @@ import registry.server.raft.Consensus;
 import registry.server.raft.WriteTimeout;
 import registry.server.rpc.Proposer;
 import registry.server.state.Op;
+import registry.server.state.StateStore;
+import registry.server.upgrade.FeatureLevelGate;
 
 /**
  * Appends commands to the Raft log without any admission check, and waits for their results.
@@ -28,8 +30,19 @@ public record LogProposer(Consensus consensus, Fsm fsm, LongSupplier wallMillis)
     }
 
     /** Proposes a command that is not part of the write that the current thread handles. */
-    public void proposeOutsideWrite(Op<?> op) {
+    private void proposeOutsideWrite(Op<?> op) {
         submit(op);
+    }
+
+    /** Returns a proposer that admits a command to this log only if every server can apply it. */
+    public Proposer gatedByFeatureLevel(StateStore store) {
+        return new FeatureLevelGate(
+                this,
+                this::proposeOutsideWrite,
+                store,
+                consensus,
+                op -> CommandCodec.typeOf(op).featureLevel(),
+                Features.SUPPORTED_LEVEL);
     }
 
     private Object submit(Op<?> command) {

@@ -2,6 +2,7 @@ package registry.server.raft;
 
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
@@ -76,6 +77,26 @@ public interface Consensus extends AutoCloseable {
     long lastContactMillis();
 
     List<Peer> peers();
+
+    /**
+     * A voter or learner with its feature level.
+     *
+     * @param level the level that the server supports, or empty if it is not connected
+     */
+    record PeerLevel(String raftId, Peer peer, OptionalInt level) {}
+
+    /** Returns all voters and learners, including this server, with their feature levels. */
+    default List<PeerLevel> featureLevels() {
+        return List.of();
+    }
+
+    /**
+     * Runs an action during which this leader adds no voter or learner. Blocks until a running
+     * membership change has ended.
+     */
+    default void withoutNewMembers(Runnable action) {
+        action.run();
+    }
 
     /** Returns the ID of this server's cluster, or an empty string until it has joined one. */
     default String clusterId() {

@@ -102,7 +102,9 @@ public final class JraftNode implements AutoCloseable {
         this.disk = disk;
         this.self = new PeerId(disk.raftId(), NO_PORT);
         this.node = new RaftNode(JraftOptions.GROUP, self);
-        var connections = new RaftConnections(disk.raftId(), transport, addresses);
+        var connections =
+                new RaftConnections(
+                        disk.raftId(), stateMachine.supportedFeatureLevel(), transport, addresses);
         this.parts = new JraftServices(disk, connections);
         disk.founders().forEach(founder -> founders.add(new PeerId(founder, NO_PORT)));
         connections.connectOnly(Set.copyOf(disk.founders()));

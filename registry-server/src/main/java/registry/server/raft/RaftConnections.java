@@ -24,6 +24,7 @@ import com.google.protobuf.Message;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -69,6 +70,7 @@ final class RaftConnections implements AutoCloseable {
     private static final long MAX_PAUSE_MILLIS = 100;
 
     private final String self;
+    private final int featureLevel;
     private final Function<String, @Nullable InetSocketAddress> addresses;
     private final Map<String, PeerDialer> peers = new ConcurrentHashMap<>();
 
@@ -108,9 +110,11 @@ final class RaftConnections implements AutoCloseable {
 
     RaftConnections(
             String raftId,
+            int featureLevel,
             Transport transport,
             Function<String, @Nullable InetSocketAddress> addresses) {
         this.self = raftId;
+        this.featureLevel = featureLevel;
         this.transport = transport;
         this.addresses = addresses;
         this.outgoing = protocol(new Outgoing());
@@ -127,7 +131,9 @@ final class RaftConnections implements AutoCloseable {
                 MAX_FRAME_BYTES,
                 MAX_QUEUE_BYTES,
                 Thread.ofPlatform().daemon().name("raft-link-", 0).factory(),
-                Role.SERVER);
+                Role.SERVER,
+                true,
+                featureLevel);
     }
 
     /** The engine hears of connections, and answers requests, only while its node runs. */
@@ -184,6 +190,20 @@ final class RaftConnections implements AutoCloseable {
 
     boolean isConnected(String raftId) {
         return peer(raftId).connection() != null;
+    }
+
+    /**
+     * Returns the feature level of this server or of a connected peer. A peer's level comes from
+     * the connection that carries its log entries, so a restarted peer cannot acknowledge an entry
+     * before its new level is known.
+     */
+    OptionalInt featureLevel(String raftId) {
+        if (raftId.equals(self)) {
+            return OptionalInt.of(featureLevel);
+        }
+        PeerDialer peer = peers.get(raftId);
+        PeerConnection connection = peer == null ? null : peer.connection();
+        return connection == null ? OptionalInt.empty() : OptionalInt.of(connection.featureLevel());
     }
 
     /** Whether the peer has a connection to this server's port. */

@@ -14,6 +14,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -236,6 +237,13 @@ public record RaftMembers(
             throw new ApiException(
                     ApiException.Kind.INTERNAL, change + ": " + status.getErrorMsg());
         }
+    }
+
+    /**
+     * Returns the feature level of this server or of a peer, or empty if the peer is not connected.
+     */
+    public OptionalInt featureLevel(String raftId) {
+        return parts.connections().featureLevel(raftId);
     }
 
     public void connectOnly(Set<String> raftIds) {

@@ -4,7 +4,9 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.Objects;
 import registry.api.ApiException;
+import registry.server.state.FeatureLevels;
 import registry.server.state.Op;
+import registry.server.state.StateView;
 import registry.server.state.Tx;
 
 /** How an archive becomes the state. */
@@ -41,6 +43,21 @@ public sealed interface RestoreOp extends Op<Boolean> {
 
     /** The archive of so many pieces takes the place of the state. */
     record Commit(String restore, int parts) implements RestoreOp {
+        @Override
+        public int featureLevelIn(StateView state) {
+            if (state.table(RestoreTable.PARTS).below(restore + "/").size() != parts) {
+                // The state machine rejects the command, or returns the result of an earlier
+                // attempt.
+                return FeatureLevels.BASE;
+            }
+            try {
+                return SnapshotArchive.featureLevel(RestoreTable.archive(state, restore));
+            } catch (IOException e) {
+                // A damaged archive must not raise the level.
+                throw ApiException.refused(String.valueOf(e.getMessage()));
+            }
+        }
+
         @Override
         public Boolean apply(Tx tx) {
             int come = tx.table(RestoreTable.PARTS).below(restore + "/").size();

@@ -88,6 +88,15 @@ public final class SnapshotArchive {
         return open(archive, (info, in) -> new Contents(info, StateCodec.sizes(in)));
     }
 
+    /**
+     * Verifies an archive and returns the feature level that it requires.
+     *
+     * @throws IOException if the archive is invalid
+     */
+    static int featureLevel(InputStream archive) throws IOException {
+        return open(archive, (_, in) -> StateCodec.featureLevel(in));
+    }
+
     public record Saved(ArchiveInfo info, State state) {}
 
     /**

@@ -17,7 +17,10 @@ public interface Op<R> {
 
     /**
      * Returns the feature level that this command needs for reasons that neither its declaration
-     * nor its annotated fields show, such as the content of a snapshot.
+     * nor its annotated fields show, such as the content of a snapshot. The leader calls this
+     * before it proposes the command.
+     *
+     * @throws registry.api.ApiException to reject the command
      */
     default int featureLevelIn(StateView state) {
         return FeatureLevels.BASE;

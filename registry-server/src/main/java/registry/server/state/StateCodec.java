@@ -160,6 +160,18 @@ public final class StateCodec {
     public static List<Size> sizes(InputStream stream) throws IOException {
         var in = new DataInputStream(stream);
         readFeatureLevel(in);
+        return skipTables(in);
+    }
+
+    /** Returns the feature level of an encoded state. Reads the whole state, but keeps no rows. */
+    public static int featureLevel(InputStream stream) throws IOException {
+        var in = new DataInputStream(stream);
+        int level = readFeatureLevel(in);
+        skipTables(in);
+        return level;
+    }
+
+    private static List<Size> skipTables(DataInputStream in) throws IOException {
         in.readNBytes(3 * Long.BYTES);
         var sizes = new ArrayList<Size>();
         for (int left = in.readInt(); left > 0; left--) {
@@ -183,7 +195,7 @@ public final class StateCodec {
     }
 
     /** Reads the beginning of a state and returns the feature level that the state requires. */
-    public static int readFeatureLevel(DataInputStream in) throws IOException {
+    private static int readFeatureLevel(DataInputStream in) throws IOException {
         if (in.readInt() != MAGIC) {
             throw new IOException("this is not a snapshot of the state");
         }

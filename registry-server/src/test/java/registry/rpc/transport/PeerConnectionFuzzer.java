@@ -42,7 +42,7 @@ public final class PeerConnectionFuzzer {
         Corpus.add(ByteArrays.of((byte) 1, (byte) 0, new byte[64]));
         Corpus.add(
                 ByteArrays.of(
-                        new PeerHandshake((byte) 2, "cluster", "from", "to").bytes(),
+                        new PeerHandshake((byte) 2, "cluster", "from", "to", 0).bytes(),
                         FRAME_HEADER_BYTES + 1,
                         REQUEST,
                         7L,

@@ -82,7 +82,7 @@ public final class LocalConsensus implements Consensus {
 
     @Override
     public CompletableFuture<Void> readIndex() {
-        return leading
+        return leading && hasQuorum
                 ? CompletableFuture.completedFuture(null)
                 : CompletableFuture.failedFuture(ApiException.noLeader());
     }
@@ -179,5 +179,35 @@ public final class LocalConsensus implements Consensus {
     @Override
     public String clusterId() {
         return clusterId;
+    }
+
+    private volatile List<PeerLevel> featureLevels = List.of();
+    private volatile Runnable membershipChange = () -> {};
+
+    public void setFeatureLevels(PeerLevel... servers) {
+        featureLevels = List.of(servers);
+    }
+
+    @Override
+    public List<PeerLevel> featureLevels() {
+        return featureLevels;
+    }
+
+    /** Simulates a membership change that ends while {@link #withoutNewMembers} waits for it. */
+    public void setRunningMembershipChange(Runnable change) {
+        membershipChange = change;
+    }
+
+    @Override
+    public void withoutNewMembers(Runnable action) {
+        membershipChange.run();
+        action.run();
+    }
+
+    private volatile boolean hasQuorum = true;
+
+    /** Makes {@link #readIndex} fail, while this server still believes that it is the leader. */
+    public void loseQuorum() {
+        hasQuorum = false;
     }
 }

@@ -58,7 +58,7 @@ class RaftConnectionsTest {
     void connect() throws IOException {
         peer.serve(silent("peer"));
         address = peer.listen(new InetSocketAddress("127.0.0.1", 0));
-        connections = new RaftConnections("me", own, this::address);
+        connections = new RaftConnections("me", 1, own, this::address);
         ownAddress = own.listen(LOOPBACK);
         connections.connectOnly(Set.of("peer"));
         await().atMost(5, SECONDS).until(() -> connections.isConnected("peer"));
@@ -115,13 +115,13 @@ class RaftConnectionsTest {
     void othersLearnThatAServerLeavesUntilItIsBack() {
         try (var other = new Transport(() -> "c1", null);
                 var back = new Transport(() -> "c1", null)) {
-            var theirs = new RaftConnections("other", other, this::address);
+            var theirs = new RaftConnections("other", 1, other, this::address);
             theirs.connectOnly(Set.of("me"));
             await().until(() -> theirs.isConnected("me"));
             theirs.sayLeaving();
             await().until(() -> connections.leaving().equals(Set.of("other")));
             theirs.close();
-            var next = new RaftConnections("other", back, this::address);
+            var next = new RaftConnections("other", 1, back, this::address);
             next.connectOnly(Set.of("me"));
             await().until(() -> connections.leaving().isEmpty());
             next.close();

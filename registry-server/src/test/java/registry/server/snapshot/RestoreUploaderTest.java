@@ -310,6 +310,11 @@ class RestoreUploaderTest {
         }
         carried.values().removeIf(is -> is);
         assertThat(carried.keySet())
-                .containsExactly("acl-nodes", "health-history", "once-clients", "restore-parts");
+                .containsExactly(
+                        "acl-nodes",
+                        "health-history",
+                        "once-clients",
+                        "restore-parts",
+                        "server-levels");
     }
 }

@@ -1,0 +1,221 @@
+package registry.it;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import javax.tools.ToolProvider;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.api.json.Json;
+
+/**
+ * Runs two builds in one cluster. The newer one is this distribution plus {@code TrialFeature},
+ * which has feature level 2.
+ */
+final class FeatureLevelIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(120);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
+    private static final Path SERVER_SOURCES = Path.of("../registry-server/src");
+    private static final String TOO_OLD =
+            "the cluster requires feature level 2, but this server supports only level 1";
+
+    @TempDir Path tmp;
+
+    @Test
+    void serverCanBeRolledBackUntilANewFeatureIsUsed() throws Exception {
+        Path newer = buildWithTrialFeature();
+        Path older = Launcher.registry();
+        int[] ports = Ports.free(5);
+        try (AgentProcess s1 =
+                        server("s1", newer, ports)
+                                .ports(ports)
+                                .with("bootstrap_expect", 3)
+                                .prepare();
+                AgentProcess s2 = server("s2", newer, ports).with("bootstrap_expect", 3).prepare();
+                AgentProcess s3 = server("s3", newer, ports).with("bootstrap_expect", 3).prepare();
+                AgentProcess s4 =
+                        server("s4", older, ports).without("bootstrap_expect").prepare()) {
+            List.of(s1, s2, s3).forEach(AgentProcess::spawn);
+            List.of(s1, s2, s3).forEach(AgentProcess::awaitReady);
+            makeLeader(s1, "s1");
+            awaitRecordedLevels("{s1=2, s2=2, s3=2}", s1, s2, s3);
+
+            // A rolled-back server follows the newer leader, and blocks only the new feature.
+            restart(s3, older);
+            awaitRecordedLevels("{s1=2, s2=2, s3=1}", s1);
+            assertThat(put(s1, "/v1/trial/a")).contains("s3 (level 1)", "\"registry leave\" on s3");
+            assertThat(put(s1, "/v1/kv/mixed")).isEqualTo("true");
+            awaitStaleRead(s3, "/v1/kv/mixed", "mixed");
+
+            s3.kill();
+            await().atMost(TIMEOUT)
+                    .untilAsserted(() ->
+                            assertThat(put(s1, "/v1/trial/a"))
+                                    .contains(
+                                            "s3 (level 1, unreachable)", "raft remove-peer -id="));
+            assertThat(put(s1, "/v1/kv/degraded")).isEqualTo("true");
+            assertThat(s1.cli("info").out())
+                    .contains("feature_level_required = 1", "feature_level_supported = 2");
+
+            // The next leader knows from the replicated state that the stopped server was upgraded.
+            restart(s3, newer);
+            awaitRecordedLevels("{s1=2, s2=2, s3=2}", s1);
+            s3.kill();
+            makeLeader(s2, "s2");
+            assertThat(put(s2, "/v1/trial/used")).isEqualTo("true");
+
+            // From now on, neither a former member nor a new server can run the older build.
+            s3.command(older);
+            s3.spawn();
+            s4.spawn();
+            assertThat(s3.awaitExit(TIMEOUT)).isEqualTo(4);
+            assertThat(s3.log()).contains(TOO_OLD);
+            await().atMost(TIMEOUT).until(() -> s4.log().contains(TOO_OLD));
+            assertThat(get(s2, "/v1/operator/raft/configuration"))
+                    .contains("\"s3\"")
+                    .doesNotContain("\"s4\"");
+            assertThat(put(s2, "/v1/trial/later")).isEqualTo("true");
+
+            restart(s3, newer);
+            awaitStaleRead(s3, "/v1/trial/", "later");
+            restart(s4, newer);
+            awaitStaleRead(s4, "/v1/trial/", "later");
+        }
+    }
+
+    private static AgentProcess.Setup server(String name, Path launcher, int[] firstServerPorts) {
+        return AgentProcess.agent()
+                .command(launcher)
+                .with("node_name", name)
+                .with("retry_join", List.of("127.0.0.1:" + firstServerPorts[2]))
+                .with("performance", Map.of("raft_multiplier", 10));
+    }
+
+    private static void restart(AgentProcess server, Path launcher) {
+        server.kill();
+        server.command(launcher);
+        server.restart();
+    }
+
+    private static String get(AgentProcess server, String path) throws Exception {
+        return server.client().get(path, REQUEST_TIMEOUT).text();
+    }
+
+    private static String put(AgentProcess server, String path) throws Exception {
+        return server.client().put(path, "value".getBytes(UTF_8), REQUEST_TIMEOUT).text();
+    }
+
+    private static void awaitStaleRead(AgentProcess server, String path, String key) {
+        await().atMost(TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(get(server, path + "?stale"))
+                                .contains("\"Key\":\"" + key + "\""));
+    }
+
+    /** Waits until the last levels that one of the servers has recorded are the expected ones. */
+    private static void awaitRecordedLevels(String levels, AgentProcess... leaders) {
+        await().atMost(TIMEOUT)
+                .until(() ->
+                        Stream.of(leaders)
+                                .anyMatch(leader ->
+                                        leader.log()
+                                                .lines()
+                                                .filter(line ->
+                                                        line.contains("recorded feature levels"))
+                                                .reduce("", (_, last) -> last)
+                                                .contains(levels)));
+    }
+
+    private static void makeLeader(AgentProcess server, String name) {
+        await().atMost(TIMEOUT)
+                .ignoreExceptions()
+                .until(() -> {
+                    String configuration = get(server, "/v1/operator/raft/configuration");
+                    for (JsonNode peer : Json.tree(configuration.getBytes(UTF_8)).path("Servers")) {
+                        if (peer.path("Node").asText().equals(name)) {
+                            if (peer.path("Leader").asBoolean()) {
+                                return true;
+                            }
+                            server.cli(
+                                    "operator",
+                                    "raft",
+                                    "transfer-leader",
+                                    "-id=" + peer.path("ID").asText());
+                        }
+                    }
+                    return false;
+                });
+    }
+
+    /**
+     * Copies the distribution, adds the trial feature to its server jar, and returns its launcher.
+     */
+    private Path buildWithTrialFeature() throws IOException {
+        Path home = tmp.resolve("newer");
+        List<String> classPath = new ArrayList<>();
+        Path serverJar = null;
+        try (Stream<Path> files = Files.walk(Launcher.home())) {
+            for (Path file : files.toList()) {
+                String name = file.getFileName().toString();
+                Path copy = home.resolve(Launcher.home().relativize(file));
+                // The class caches are valid only for the original jars.
+                if (!name.contains(".aot")) {
+                    Files.copy(file, copy, StandardCopyOption.COPY_ATTRIBUTES);
+                }
+                if (name.endsWith(".jar")) {
+                    classPath.add(file.toString());
+                }
+                if (name.matches("registry-server.*\\.jar")) {
+                    serverJar = copy;
+                }
+            }
+        }
+
+        String features =
+                Files.readString(
+                        SERVER_SOURCES.resolve("main/java/registry/server/fsm/Features.java"));
+        Path extended =
+                Files.writeString(
+                        tmp.resolve("Features.java"),
+                        features.replace(
+                                "new KvFeature(),",
+                                "new KvFeature(), new registry.server.upgrade.TrialFeature(),"));
+        Path trial = SERVER_SOURCES.resolve("test/java/registry/server/upgrade/TrialFeature.java");
+        Path classes = tmp.resolve("classes");
+        String[] arguments = {
+            "-proc:none",
+            "-parameters",
+            "-cp",
+            String.join(":", classPath),
+            "-d",
+            classes.toString(),
+            extended.toString(),
+            trial.toString()
+        };
+        assertThat(ToolProvider.getSystemJavaCompiler().run(null, null, null, arguments)).isZero();
+
+        try (FileSystem jar = FileSystems.newFileSystem(serverJar);
+                Stream<Path> files = Files.walk(classes)) {
+            for (Path file : files.filter(Files::isRegularFile).toList()) {
+                Files.copy(
+                        file,
+                        jar.getPath(classes.relativize(file).toString()),
+                        StandardCopyOption.REPLACE_EXISTING);
+            }
+        }
+        return home.resolve("bin/registry");
+    }
+}

@@ -1,0 +1,132 @@
+package registry.server.upgrade;
+
+import java.time.Duration;
+import java.util.StringJoiner;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import java.util.function.ToIntFunction;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import registry.api.ApiException;
+import registry.server.raft.Consensus;
+import registry.server.rpc.Proposer;
+import registry.server.state.FeatureLevels;
+import registry.server.state.Op;
+import registry.server.state.State;
+import registry.server.state.StateStore;
+
+/**
+ * Keeps a command out of the Raft log until every server can apply it.
+ *
+ * <p>A command at or below the level that the state already requires passes without any check. For
+ * the first command of a higher level, the leader takes these steps:
+ *
+ * <ol>
+ *   <li>It blocks the addition of voters and learners.
+ *   <li>It confirms that a quorum is responding. Otherwise the raise could wait in its log while
+ *       the other servers are being rolled back, and be committed when they return.
+ *   <li>It rejects the command unless every voter and learner supports the level. An unreachable
+ *       server counts with its recorded level.
+ *   <li>It commits {@link FeatureLevelOp.Raise}, and only then proposes the command.
+ * </ol>
+ *
+ * <p>A server that is rolled back while it is unreachable, or after step 3, stops when it reaches
+ * the raise. It never sees the command, and its data stays valid for the newer build.
+ *
+ * @param log proposes the commands that pass
+ * @param raiser proposes a raise outside the current write. As a part of the write, it would change
+ *     the part number of the command in a retry.
+ * @param declaredLevel returns the level of a command's declaration
+ * @param supportedLevel the level of this build
+ */
+public record FeatureLevelGate(
+        Proposer log,
+        Consumer<Op<?>> raiser,
+        StateStore store,
+        Consensus consensus,
+        ToIntFunction<Op<?>> declaredLevel,
+        int supportedLevel)
+        implements Proposer {
+    private static final Logger logger = LoggerFactory.getLogger(FeatureLevelGate.class);
+    private static final Duration QUORUM_TIMEOUT = Duration.ofSeconds(10);
+
+    @Override
+    public <R> R propose(Op<R> op) {
+        State state = store.current();
+        int needed = op.featureLevelIn(state);
+        if (state.featureLevel() < supportedLevel) {
+            needed =
+                    Math.max(
+                            needed,
+                            Math.max(declaredLevel.applyAsInt(op), FeatureLevels.usedBy(op)));
+        }
+        if (needed > state.featureLevel()) {
+            raiseTo(needed);
+        }
+        return log.propose(op);
+    }
+
+    private void raiseTo(int level) {
+        // This first check rejects most requests without taking the lock.
+        requireSupport(level);
+        consensus.withoutNewMembers(() -> {
+            if (store.current().featureLevel() < level) {
+                confirmQuorum();
+                requireSupport(level);
+                raiser.accept(new FeatureLevelOp.Raise(level));
+                logger.info(
+                        "feature level raised; servers of a lower level can no longer join: level={}",
+                        level);
+            }
+        });
+    }
+
+    private void confirmQuorum() {
+        try {
+            consensus.readIndex().get(QUORUM_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            throw ApiException.noLeader();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw ApiException.noLeader();
+        }
+    }
+
+    private void requireSupport(int level) {
+        if (!consensus.isReadyLeader()) {
+            throw ApiException.noLeader();
+        }
+        if (level > supportedLevel) {
+            throw ApiException.refused(
+                    "the request needs feature level %d, but the leader supports only level %d; upgrade all servers",
+                    level, supportedLevel);
+        }
+        State state = store.current();
+        var names = new StringJoiner(", ");
+        var removals = new StringJoiner("; ");
+        for (Consensus.PeerLevel server : consensus.featureLevels()) {
+            int serverLevel = ServerLevelTable.levelOf(state, server);
+            if (serverLevel >= level) {
+                continue;
+            }
+            Consensus.Peer peer = server.peer();
+            String name = peer.node().isEmpty() ? peer.id() : peer.node();
+            if (server.level().isPresent()) {
+                names.add("%s (level %d)".formatted(name, serverLevel));
+                removals.add("run \"registry leave\" on " + name);
+            } else {
+                names.add("%s (level %d, unreachable)".formatted(name, serverLevel));
+                removals.add(
+                        "run \"registry operator raft remove-peer -id=%s\" for %s"
+                                .formatted(peer.id(), name));
+            }
+        }
+        if (names.length() > 0) {
+            throw ApiException.refused(
+                    "the request needs feature level %d, which these servers do not support: %s. Upgrade them, or remove them from the cluster: %s",
+                    level, names, removals);
+        }
+    }
+}

@@ -1,0 +1,32 @@
+package registry.server.upgrade;
+
+import java.util.List;
+import registry.server.state.Op;
+import registry.server.state.Tx;
+
+/** The commands that maintain feature levels. Every build understands them. */
+public sealed interface FeatureLevelOp extends Op<Boolean> {
+    /**
+     * Raises the level that the state requires. A server of a lower level stops at this command.
+     */
+    record Raise(int level) implements FeatureLevelOp {
+        @Override
+        public Boolean apply(Tx tx) {
+            tx.raiseFeatureLevel(level);
+            return true;
+        }
+    }
+
+    /** Replaces the recorded levels of all servers. */
+    record RecordServers(List<ServerLevelTable.Row> servers) implements FeatureLevelOp {
+        @Override
+        public Boolean apply(Tx tx) {
+            tx.table(ServerLevelTable.LEVELS)
+                    .rows()
+                    .keySet()
+                    .forEach(raftId -> tx.delete(ServerLevelTable.LEVELS, raftId));
+            servers.forEach(row -> tx.put(ServerLevelTable.LEVELS, row));
+            return true;
+        }
+    }
+}

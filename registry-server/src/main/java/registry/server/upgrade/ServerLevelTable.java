@@ -1,0 +1,28 @@
+package registry.server.upgrade;
+
+import java.util.List;
+import registry.server.raft.Consensus;
+import registry.server.state.Deterministic;
+import registry.server.state.FeatureLevels;
+import registry.server.state.StateView;
+import registry.server.state.TableDef;
+
+/**
+ * The last feature level that each voter and learner has reported. It lets a new leader know the
+ * level of a server that is down. A server without a row has the base level.
+ */
+@Deterministic
+final class ServerLevelTable {
+    record Row(String raftId, int level) {}
+
+    static final TableDef<Row> LEVELS =
+            TableDef.of("server-levels", Row.class, Row::raftId, List.of());
+
+    private ServerLevelTable() {}
+
+    /** Returns the level of a connected server, or the recorded level of an unreachable one. */
+    static int levelOf(StateView state, Consensus.PeerLevel server) {
+        Row recorded = state.get(LEVELS, server.raftId());
+        return server.level().orElse(recorded == null ? FeatureLevels.BASE : recorded.level());
+    }
+}
