@@ -212,9 +212,11 @@ public final class Tx implements StateView {
      *     has; nothing has changed in that case
      */
     public void restore(InputStream other) throws IOException {
+        // Tables of a higher level are left out, because older servers would not index them.
         List<TableDef<?>> carried =
                 Objects.requireNonNull(schema).tables().stream()
                         .filter(TableDef::isCarried)
+                        .filter(def -> def.featureLevel() <= featureLevel)
                         .toList();
         State read = new StateCodec(carried).read(other, featureLevel);
         raised = Math.max(0, read.index() + 1 - index);

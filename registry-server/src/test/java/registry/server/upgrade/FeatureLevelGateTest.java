@@ -243,4 +243,10 @@ class FeatureLevelGateTest {
         gate.propose(new RestoreOp.Stage("restore", 0, archive));
         return new RestoreOp.Commit("restore", 1);
     }
+
+    @Test
+    void restoreAtTheBaseLevelLeavesNoTraceOfNewTables() throws IOException {
+        gate.propose(stage(archive(1)));
+        assertThat(store.current().indexes()).doesNotContainKey(TrialFeature.NOTES.name());
+    }
 }
