@@ -1,16 +1,16 @@
-# `make help` lists what this can do. Needs a JDK 25 or newer and Maven 3.8 or newer.
-#   M=registry-server   only this module and what it needs (check, fmt)
-#   T=KvEndpointTest    only this test class or pattern (check, it, soak, fuzz)
-#   SEED=N              random choices of the long tests, as a run before has printed it (soak)
-#   MINUTES=20          how long each of them goes on (soak)
-#   SITES=2             two datacenters (run)
-#   AOT=no              without the start-up cache, ten seconds quicker (build, it)
+# Run `make help` for a list of targets. Requires JDK 25 or later and Maven 3.8 or later.
+#   M=registry-server   build only this module and its dependencies (check, fmt)
+#   T=KvEndpointTest    run only this test class or pattern (check, unit, it, soak, fuzz)
+#   SEED=N              repeat the random choices of an earlier run (soak)
+#   MINUTES=20          the duration of each soak test (soak)
+#   SITES=2             start two datacenters (run)
+#   AOT=no              skip the AOT caches, which saves 15 seconds (build, it)
 #   DOCKER=podman       the container engine (images, images-test)
 
 ifneq ($(filter-out help clean,$(or $(MAKECMDGOALS),help)),)
 export JAVA_HOME := $(shell sh dev/find-jdk.sh)
 ifeq ($(JAVA_HOME),)
-$(error no usable JDK, see the line above)
+$(error no usable JDK was found; see the message above)
 endif
 endif
 
@@ -20,13 +20,13 @@ export PATH := $(PATH):/usr/sbin:/sbin
 DOCKER ?= docker
 HOME_DIR := target/registry
 STAMP := $(HOME_DIR)/.complete
-# The same with a Java runtime.
+# The distribution with a bundled Java runtime.
 RUNTIME_DIR := target/with-runtime/registry
 RUNTIME_STAMP := $(RUNTIME_DIR)/.complete$(AOT)
 COMMIT := $(shell git describe --always --dirty --abbrev=10 --exclude='*' 2>/dev/null)
-# Quiet but for compiler warnings and the tests' own summary: .mvn/maven.config.
+# Maven prints only compiler warnings and test summaries. See .mvn/maven.config.
 MVN := mvn -q -T1 $(COMMIT:%=-Dcommit=+%) $(MAVEN_ARGS)
-# The tests that these leave out are nothing to talk of.
+# Suppresses the "Tests are skipped" messages.
 NO_UNIT_TESTS := -Dorg.slf4j.simpleLogger.log.org.apache.maven.plugin.surefire=warn
 ONLY := $(if $(M),-pl $(M) -am)
 TEST := $(if $(T),-Dtest='$(T)')
@@ -45,29 +45,29 @@ SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 25
 
-build: $(STAMP) ## package everything into target/registry
+build: $(STAMP) ## build the distribution in target/registry
 
 $(STAMP): $(SOURCES)
-	@$(if $(PACKAGED),:,echo "building: a minute, and the first time a download of 200 MB")
+	@$(if $(PACKAGED),:,echo "building (about a minute; the first build also downloads 200 MB)")
 	@$(if $(PACKAGED),:,$(MVN) -pl $(subst $(eval ) ,$(comma),$(MODULES)) package -Dmaven.test.skip=true $(NO_UNIT_TESTS))
 	@sh dev/dist.sh $(HOME_DIR)
-	@$(if $(filter no,$(AOT)),:,echo "training the start-up caches: 15 seconds")
+	@$(if $(filter no,$(AOT)),:,echo "creating the AOT caches (about 15 seconds)")
 	@AOT=$(AOT) sh dev/aot.sh $(HOME_DIR)
 	@touch $@
 
-run: ## start an agent, three small backends, HAProxy and its companion
+run: ## start a demo: an agent, three backends, HAProxy and registry-haproxy
 	@dev/run.sh haproxy
 	@$(MAKE) -s build
 	@dev/run.sh
 
-# What `check` has packaged is not packaged again.
+# The integration tests reuse the jars that `check` has built.
 test: PACKAGED = $(if $(M),,yes)
-test: test-programs check it ## everything: format, compile, unit and integration tests
+test: test-programs check it ## run the format check, unit tests and integration tests
 
 test-programs:
 	@sh dev/test-programs.sh
 
-check: ## format, compile, unit tests
+check: ## run the format check, static analysis and unit tests
 	@$(if $(T),:,echo "compiling and running the unit tests: about eight minutes on two cores")
 	@$(if $(T),,$(MVN:-T1=-T2) $(ONLY) spotless:check package -DskipTests -Dcyclonedx.skip $(NO_UNIT_TESTS))
 	@$(MVN) $(ONLY) $(if $(T),spotless:check) package $(TEST)
@@ -75,12 +75,12 @@ check: ## format, compile, unit tests
 unit: ## run one unit test quickly, without static analysis: T=KvEndpointTest or T=Class#method
 	@sh dev/unit.sh '$(T)' $(MVN)
 
-it: test-programs build ## integration tests against target/registry
+it: test-programs build ## run the integration tests against target/registry
 	@sh dev/earlier.sh target/earlier
 	@$(if $(T),:,echo "running the integration tests: about ten minutes on two cores")
 	@$(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(NO_UNIT_TESTS) $(IT)
 
-soak: test-programs build ## the long tests
+soak: test-programs build ## run the long randomized tests
 	@sh dev/test-programs.sh soak
 	@echo "SEED=$(SEED)"
 	@sh dev/earlier.sh target/earlier
@@ -93,13 +93,13 @@ fuzz: build ## fuzz the decoders with Jazzer; part of soak
 	@$(MVN) -pl registry-agent -am test-compile
 	@$(FUZZ) $(T)
 
-bench: build ## measurements
+bench: build ## benchmark registry beside Consul
 	@dev/bench.py
 
-bench-haproxy: build ## measurements of HAProxy and its companion under faults
+bench-haproxy: build ## benchmark HAProxy and registry-haproxy under faults
 	@dev/bench-haproxy.sh
 
-interop: build ## clients that others wrote, unmodified, against an agent
+interop: build ## test unmodified third-party clients against an agent
 	@dev/interop.sh
 
 reference: build ## regenerate docs/reference from the help texts, schemas and metric tables
@@ -112,23 +112,23 @@ $(RUNTIME_STAMP): $(STAMP)
 	@AOT=$(AOT) sh dev/with-runtime.sh $(HOME_DIR) $(RUNTIME_DIR)
 	@touch $@
 
-dist: $(RUNTIME_STAMP) ## two tarballs in target/dist, with and without a Java runtime
+dist: $(RUNTIME_STAMP) ## build tarballs in target/dist, with and without a Java runtime
 	@sh dev/tarball.sh $(HOME_DIR) $(RUNTIME_DIR)
 
-install-test-kit: dist ## a cluster for the tests of Java programs, into the local Maven repository
+install-test-kit: dist ## install the test cluster library for Java applications in the local Maven repository
 	@$(MVN) -pl test-kit package -Dmaven.test.skip=true $(NO_UNIT_TESTS)
 	@sh dev/test-kit.sh
 
-packages: $(RUNTIME_STAMP) ## packages for Debian and Red Hat in target/packages
-	@echo "making the packages: two minutes"
+packages: $(RUNTIME_STAMP) ## build .deb and .rpm packages in target/packages
+	@echo "building the packages (about two minutes)"
 	@AOT=$(AOT) sh dev/packages.sh $(RUNTIME_DIR)
 
-release: ## all that users download, in target/release
+release: ## build all release artifacts in target/release
 	@rm -f $(STAMP)
 	@umask 022 && $(MAKE) -s dist packages
 	@sh dev/release.sh $(RUNTIME_DIR)
 
-packages-test: ## install them on machines of their own, as docs/getting-started/install.md says; wants root
+packages-test: ## install the packages on test hosts by following the guides; requires root
 	@[ -d target/packages ] || $(MAKE) packages
 	@dev/packages-test.sh
 
@@ -140,5 +140,5 @@ images: $(RUNTIME_STAMP) ## build the container images registry-agent and regist
 images-test: images ## run the container images and the Compose example
 	@DOCKER='$(DOCKER)' dev/images-test.sh
 
-clean: ## remove everything that was built
+clean: ## remove all build output
 	@rm -rf target $(addsuffix /target,$(MODULES) it-tests test-kit it-tests/interop it-tests/interop/java)

@@ -32,7 +32,7 @@
   <properties>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <!-- Jars of the same sources are the same bytes. -->
+    <!-- A fixed timestamp makes the jars reproducible. -->
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
 
     <archunit.version>1.5.1</archunit.version>
@@ -42,7 +42,7 @@
     <commons-compress.version>1.28.0</commons-compress.version>
     <dnsjava.version>3.7.1</dnsjava.version>
     <dropwizard-metrics.version>4.2.40</dropwizard-metrics.version>
-    <!-- "+" and the commit that is built; the Makefile sets it. -->
+    <!-- "+" followed by the commit ID. The Makefile sets this property. -->
     <commit/>
     <error-prone.version>2.52.0</error-prone.version>
     <google-java-format.version>2.0.0</google-java-format.version>
@@ -65,19 +65,19 @@
     <slf4j.version>2.0.20</slf4j.version>
     <swagger-parser.version>2.1.49</swagger-parser.version>
 
-    <!-- -DskipTests skips all tests, -DskipUnitTests leaves the integration tests in. -->
+    <!-- -DskipTests skips all tests. -DskipUnitTests still runs the integration tests. -->
     <skipTests>false</skipTests>
     <skipUnitTests>${skipTests}</skipUnitTests>
-    <!-- Slow tags; `make soak` asks for one and clears this. -->
+    <!-- The tags of slow tests. `make soak` clears this property and selects one tag. -->
     <registry.excludedGroups>soak,bench</registry.excludedGroups>
-    <!-- The classes that take longest begin first, so that no other process waits for the last one. -->
+    <!-- Each module chooses the order that starts its slowest test classes first, so that the forks finish together. -->
     <surefire.runOrder>alphabetical</surefire.runOrder>
     <registry.home>${maven.multiModuleProjectDirectory}/target/registry</registry.home>
-    <!-- The quick compiler alone: the tests of a module are over before the optimising one pays off, and take half the CPU. -->
+    <!-- Use only the C1 compiler. The tests finish before C2 pays off, and need half the CPU time without it. -->
     <test.jvm>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xmx1g</test.jvm>
-    <!-- Agents of the integration tests live for seconds: memory that saves them a tenth of their CPU. -->
+    <!-- The agents in integration tests run for only seconds. These options trade memory for a tenth of their CPU time. -->
     <agent.jvm>-XX:+UseTransparentHugePages -XX:CompileThresholdScaling=2 -XX:NewSize=16m -Xms48m</agent.jvm>
-    <!-- One -Xplugin argument: default errors of ErrorProne and NullAway; its warnings are not asked for. -->
+    <!-- Enables the default errors of Error Prone and NullAway, and disables their warnings. This must be a single argument. -->
     <error-prone>-Xplugin:ErrorProne -XepDisableAllWarnings -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</error-prone>
   </properties>
 
@@ -143,7 +143,7 @@
         <version>${project.version}</version>
       </dependency>
 
-      <!-- The Raft engine brings it. -->
+      <!-- JRaft also depends on this library. -->
       <dependency>
         <groupId>commons-io</groupId>
         <artifactId>commons-io</artifactId>
@@ -154,7 +154,7 @@
         <artifactId>jraft-core</artifactId>
         <version>${jraft.version}</version>
         <exclusions>
-          <!-- Replaced by our own links and by our own RocksDB; asm stays, the replicator's join needs it. -->
+          <!-- The project has its own transport and its own RocksDB version. ASM is not excluded, because JRaft's replicator needs it. -->
           <exclusion>
             <groupId>com.alipay.sofa</groupId>
             <artifactId>bolt</artifactId>
@@ -347,7 +347,7 @@
             <showWarnings>true</showWarnings>
             <proc>none</proc>
             <compilerArgs>
-              <!-- Off: what speaks of other people's class files or module settings, and two that cannot hold (try, this-escape). -->
+              <!-- Disable the warnings about third-party class files and module settings, and two that report valid code (try, this-escape). -->
               <arg>-Xlint:all,-processing,-serial,-exports,-classfile,-try,-this-escape,-requires-automatic,-requires-transitive-automatic</arg>
               <arg>-Werror</arg>
               <arg>-XDcompilePolicy=simple</arg>
@@ -372,7 +372,7 @@
               <id>default-testCompile</id>
               <configuration>
                 <compilerArgs combine.self="override">
-                  <!-- Tests may pass null and leave fields to @BeforeEach. -->
+                  <!-- NullAway is off because tests pass null and initialize fields in @BeforeEach. -->
                   <arg>-Xlint:all,-processing,-serial,-exports,-classfile,-try,-this-escape,-requires-automatic,-requires-transitive-automatic</arg>
                   <arg>-Werror</arg>
                   <arg>-XDcompilePolicy=simple</arg>
@@ -390,14 +390,14 @@
           <configuration>
             <argLine>${test.jvm}</argLine>
             <skipTests>${skipUnitTests}</skipTests>
-            <!-- Much of their time is waiting. -->
+            <!-- The tests spend much of their time waiting, so there are more forks than cores. -->
             <forkCount>4</forkCount>
             <trimStackTrace>true</trimStackTrace>
             <redirectTestOutputToFile>true</redirectTestOutputToFile>
             <excludedGroups>${registry.excludedGroups}</excludedGroups>
             <failIfNoSpecifiedTests>false</failIfNoSpecifiedTests>
             <systemPropertyVariables>
-              <!-- The rules need only the names of classes that others wrote. -->
+              <!-- The ArchUnit rules need only the names of third-party classes. -->
               <archunit.resolveMissingDependenciesFromClassPath>false</archunit.resolveMissingDependenciesFromClassPath>
             </systemPropertyVariables>
           </configuration>
@@ -470,7 +470,7 @@
         <artifactId>maven-enforcer-plugin</artifactId>
         <executions>
           <execution>
-            <id>house-rules</id>
+            <id>build-requirements</id>
             <goals>
               <goal>enforce</goal>
             </goals>

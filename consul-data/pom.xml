@@ -9,7 +9,7 @@
   </parent>
 
   <artifactId>consul-data</artifactId>
-  <description>What HashiCorp's Consul has saved: snapshots and data directories, read and written</description>
+  <description>Import of Consul snapshots and data directories, and export to Consul snapshots</description>
 
   <dependencies>
     <dependency>
@@ -61,7 +61,7 @@
           <execution>
             <id>default-testCompile</id>
             <configuration>
-              <!-- A server for tests: that of registry-server's own tests. -->
+              <!-- Reuse the test server from registry-server's test sources. -->
               <compileSourceRoots>
                 <compileSourceRoot>${project.basedir}/src/test/java</compileSourceRoot>
                 <compileSourceRoot>${project.basedir}/../registry-server/src/test/java</compileSourceRoot>

@@ -1,9 +1,11 @@
 #!/bin/sh
-# Makes the start-up caches of the distribution $1, which hold loaded and linked classes: lib/server.aot from a training run of one of
-# three servers, which follows and leads; lib/client.aot from one of a client agent, which needs a third fewer; and lib/cli.aot for
-# commands, from some of them.
-# The launcher uses a cache only with the JDK that its .jdk file names. AOT=no leaves all out.
-# A failure is told in one line and is no failure of the build: the agent starts without the cache, only slower.
+# Creates the ahead-of-time (AOT) caches of the distribution in $1. A cache contains loaded and linked classes and
+# shortens startup. Each one comes from a training run:
+#   lib/server.aot   one of three servers, which acts as both follower and leader
+#   lib/client.aot   a client agent, which loads a third fewer classes
+#   lib/cli.aot      a selection of CLI commands
+# The launcher uses a cache only with the JDK named in the cache's .jdk file. AOT=no skips the caches. A failure prints
+# one line and does not fail the build, because the agent also starts without a cache.
 set -u
 
 if [ "${AOT-}" = no ]; then
@@ -30,17 +32,17 @@ skip() {
     exit 0
 }
 
-last_words() {
+last_log_line() {
     grep -v 'AOT' "$work/$1.log" | tail -n 1
 }
 
 command -v curl >/dev/null || skip "curl is not installed"
 
-# Five ports for each below the range of outgoing connections: HTTP, DNS, RPC, gossip, gossip over the WAN.
-# curl answers 7 where nobody listens.
+# Each agent needs five ports below the ephemeral range: HTTP, DNS, RPC, LAN gossip and WAN gossip. curl exits with 7 if
+# nothing listens on a port.
 http=$((20000 + ($$ * 7) % 9000 / 10 * 10))
 is_free() {
-    curl -s -m 1 -o "$work/answer" "http://127.0.0.1:$1"
+    curl -s -m 1 -o "$work/response" "http://127.0.0.1:$1"
     [ $? = 7 ]
 }
 until is_free "$http" && is_free $((http + 10)) && is_free $((http + 20)) && is_free $((http + 30)); do
@@ -52,7 +54,7 @@ REGISTRY_JAVA=${REGISTRY_JAVA:-$JAVA_HOME}
 find_java
 export REGISTRY_JAVA
 
-# Starts an agent: its name, its first port, options for the JVM, and flags.
+# Starts an agent. Arguments: its name, its first port, JVM options, and agent flags.
 agent() {
     name=$1 port=$2 options=$3
     shift 3
@@ -63,7 +65,7 @@ agent() {
 }
 
 remove_caches
-# What most sites configure.
+# Train with the settings that most installations use.
 cat >"$work/site.hcl" <<EOF
 encrypt = "$(head -c 32 /dev/zero | base64)"
 service {
@@ -85,7 +87,8 @@ for other in 1 2; do
     others="$others $!"
 done
 
-# Milliseconds for which the agents have run or waited for a CPU, and the process in which each writes its cache.
+# Prints the milliseconds that the agents have spent running or waiting for a CPU, including the child processes that
+# write the caches.
 # shellcheck disable=SC2086
 cpu_time() {
     for pid in $trained $others; do
@@ -95,8 +98,8 @@ cpu_time() {
     done | awk '{ns += $1 + $2} END {printf "%d", ns / 1000000}'
 }
 
-# Waits until the command $2 succeeds, else tells $1. On a busy machine that may take long, so it waits as long as they want a CPU: for
-# a tenth of each half minute.
+# Waits until the command $2 succeeds. On a busy host this can take a long time, so there is no fixed timeout. The wait
+# fails with the message $1 when the agents have been runnable for less than 3 of the last 30 seconds.
 await() {
     failure=$1 tries=0 before=0
     shift
@@ -105,7 +108,7 @@ await() {
         tries=$((tries + 1))
         if [ $((tries % 150)) = 0 ]; then
             now=$(cpu_time)
-            # It is less when one of them has ended.
+            # The total decreases when a process exits.
             if [ "$now" -ge "$before" ] && [ $((now - before)) -lt 3000 ]; then
                 skip "$failure"
             fi
@@ -115,22 +118,22 @@ await() {
 }
 
 has_leader() {
-    kill -0 "$1" 2>/dev/null || skip "the agent did not start: $(last_words "$3")"
+    kill -0 "$1" 2>/dev/null || skip "the agent did not start: $(last_log_line "$3")"
     leader=$(curl -sf -m 2 "http://127.0.0.1:$2/v1/status/leader") && [ "$leader" != '""' ]
 }
-await "there is no leader" has_leader "$server" "$http" server
-await "there is no leader" has_leader "$client" $((http + 30)) client
+await "no leader was elected" has_leader "$server" "$http" server
+await "no leader was elected" has_leader "$client" $((http + 30)) client
 
-# What an answer says does not matter here.
+# Sends a request and ignores the response.
 call() {
-    curl -s -m 5 -o "$work/answer" "$@" || true
+    curl -s -m 5 -o "$work/response" "$@" || true
 }
 
 lead() {
     call -X POST "http://127.0.0.1:$http/v1/operator/raft/transfer-leader$1"
 }
 
-# One of each kind that a node does in its first minutes.
+# Sends one of each kind of request that an agent typically serves in its first minutes.
 use() {
     api=http://127.0.0.1:$1/v1
     call -X PUT -d '{"Name":"web","Port":'"$1"',"Check":{"HTTP":"'"$api"'/status/leader","Interval":"1s"}}' \
@@ -144,7 +147,7 @@ use() {
         call "$api/$path"
     done
     call "http://127.0.0.1:$1/ui/"
-    # The address of web.service.consul, asked over TCP.
+    # Query the address of web.service.consul over TCP.
     printf '\0\044\0\1\1\0\0\1\0\0\0\0\0\0\3web\7service\6consul\0\0\1\0\1' | call "telnet://127.0.0.1:$(($1 + 1))"
 }
 
@@ -168,19 +171,19 @@ for port in "$http" $((http + 30)); do
     call -X DELETE "$api/kv/aot?recurse"
 done
 
-# Each writes its cache when it ends.
+# Each JVM writes its cache when it exits.
 # shellcheck disable=SC2086
 kill -TERM $trained
-have_ended() {
+have_exited() {
     ! kill -0 "$server" 2>/dev/null && ! kill -0 "$client" 2>/dev/null
 }
-await "the training run did not end" have_ended
+await "the training run did not exit" have_exited
 trained=
 for name in server client cli; do
     made=$home/lib/$name.aot
-    [ -s "$made" ] || skip "the training run left none: $(last_words "$name")"
+    [ -s "$made" ] || skip "the training run wrote no cache: $(last_log_line "$name")"
     printf '%s\n' "$jdk_build" >"$made.jdk"
-    # Just written it would stay in the kernel's cache in pieces of two megabytes, of which a reader maps all: 18 MB more in each
-    # process than after the next boot.
+    # Evict the file from the page cache. A file that was just written is cached in 2 MB folios, which a reader maps
+    # whole. That adds 18 MB to the RSS of each process until the next boot.
     sync "$made" && dd if="$made" iflag=nocache count=0 2>/dev/null || true
 done

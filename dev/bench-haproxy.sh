@@ -1,10 +1,9 @@
 #!/bin/sh
-# Measures HAProxy with the companion of target/registry, under load and faults, and prints a table, also kept in
-# target/bench-haproxy.md; 45 minutes.
-#   BENCH_RUNS=1             how often each is measured; five times without it
-#   BENCH_ROWS=faults,hop    only these sections: checks, faults, frozen, changes, hostile, reloads, scale, lag,
+# Benchmarks HAProxy and registry-haproxy under load and faults, which takes about 45 minutes. Prints a table and saves
+# it as target/bench-haproxy.md. Requires JAVA_HOME and HAProxy 2.6 or later.
+#   BENCH_RUNS=1             the number of runs of each measurement (default: 5)
+#   BENCH_ROWS=faults,hop    the sections to run: checks, faults, frozen, changes, hostile, reloads, scale, lag,
 #                            reload-lag, idle, hop
-# Wants JAVA_HOME, haproxy 2.6 or newer.
 set -eu
 
 command -v haproxy >/dev/null || {
@@ -14,7 +13,7 @@ command -v haproxy >/dev/null || {
 mvn -q ${MAVEN_ARGS-} -T1 -pl it-tests -am test-compile dependency:build-classpath \
     -Dmdep.outputFile="$PWD/target/bench-haproxy.classpath" -Dmdep.includeScope=test
 
-# One connection per request in flight, and a frozen backend lets them pile up.
+# Each request in flight uses a connection, and requests accumulate while a backend is frozen.
 ulimit -n "$(ulimit -H -n)"
 exec "$JAVA_HOME/bin/java" -XX:+UseSerialGC -Xmx1g -Dregistry.home=target/registry \
     -cp "it-tests/target/test-classes:it-tests/target/classes:$(cat target/bench-haproxy.classpath)" \

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Measures target/registry, and a Consul in turns with it: fresh processes, as those of a small cluster are. Prints medians of five rounds;
-BENCH_ROUNDS=N for others. CONSUL=FILE is the Consul, by default conda-forge's (dev/consul.sh)."""
+"""Benchmarks target/registry and Consul in alternating rounds, using newly started processes, and prints the medians.
+BENCH_ROUNDS sets the number of rounds (default: 5). CONSUL names the Consul binary (default: see dev/consul.sh)."""
 import os
 import shutil
 import statistics
@@ -14,11 +14,11 @@ sys.path.insert(0, HOME + '/it-tests/src/test/resources/conformance')
 import random_calls
 
 ROUNDS = int(os.environ.get('BENCH_ROUNDS', 5))
-REST = 10
+IDLE_SECONDS = 10
 
 
 def cpu(side):
-    """Seconds that the processes of a side have computed."""
+    """Returns the CPU seconds that the processes of one program have used."""
     ticks = 0
     for process in side.processes:
         with open('/proc/%d/stat' % process.pid) as file:
@@ -31,10 +31,10 @@ def resident(process):
         return int(file.read().split()[1]) * os.sysconf('SC_PAGE_SIZE') / 1e6
 
 
-def measure(program, network, folder):
-    """A server and a client agent that is asked; yields rows of the table."""
+def measure(program, network, directory):
+    """Starts a server and a client agent, sends requests to the client agent, and yields the rows of the table."""
     begin = time.monotonic()
-    side = random_calls.Side(program, network, folder, True)
+    side = random_calls.Side(program, network, directory, True)
     try:
         yield 'server and client agent, start, s', time.monotonic() - begin
         yield '… CPU of both, s', cpu(side)
@@ -48,10 +48,10 @@ def measure(program, network, folder):
         begin = time.monotonic()
         subprocess.run([program, 'members', '-http-addr=%s:%d' % (side.address, random_calls.HTTP)], stdout=subprocess.DEVNULL, check=True)
         yield 'command members, s', time.monotonic() - begin
-        time.sleep(REST)
+        time.sleep(IDLE_SECONDS)
         before = cpu(side)
-        time.sleep(REST)
-        yield 'both at rest, CPU, ms/s', (cpu(side) - before) * 1000 / REST
+        time.sleep(IDLE_SECONDS)
+        yield 'both idle, CPU, ms/s', (cpu(side) - before) * 1000 / IDLE_SECONDS
         for name, process in zip(('server', 'client agent'), side.processes):
             yield 'memory (RSS) of the %s, MB' % name, resident(process)
     finally:
@@ -65,10 +65,10 @@ def main():
     rows = {}
     for _ in range(ROUNDS):
         for (name, program), network in zip(programs.items(), networks):
-            folder = tempfile.mkdtemp(prefix='bench')
-            for row, figure in measure(program, network, folder):
+            directory = tempfile.mkdtemp(prefix='bench')
+            for row, figure in measure(program, network, directory):
                 rows.setdefault(row, {}).setdefault(name, []).append(figure)
-            shutil.rmtree(folder)
+            shutil.rmtree(directory)
     guard.close()
     print('| | %s |\n|---|%s' % (' | '.join(programs), '---:|' * len(programs)))
     for row, figures in rows.items():

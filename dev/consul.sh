@@ -1,6 +1,6 @@
 #!/bin/sh
-# Prints the path of a Consul that registry is compared with: $CONSUL, or conda-forge's, which it installs into target/consul. Fails when
-# there is none.
+# Prints the path of the Consul binary that comparisons use. This is $CONSUL if it is set. Otherwise the script installs
+# conda-forge's build into target/consul, and fails if that is not possible.
 set -eu
 cd "$(dirname "$0")/.."
 

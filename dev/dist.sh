@@ -1,6 +1,6 @@
 #!/bin/sh
-# Lays out the distribution in the directory $1 from what `mvn package` left in the modules' target directories:
-# bin, lib (jars, and lists of them in CycloneDX form), lib/native, etc. Wants JAVA_HOME.
+# Assembles the distribution in the directory $1 from the output of `mvn package`: bin, etc, lib (the jars and their
+# CycloneDX SBOMs) and lib/native. Requires JAVA_HOME.
 set -eu
 
 dist=$1
@@ -14,15 +14,15 @@ cp registry-haproxy/src/main/resources/registry-haproxy.schema.json "$new/etc"
 cp -R LICENSE README.md CHANGELOG.md docs "$new"
 for module in registry-cli registry-haproxy; do
     cp -p "$module/target/$module.jar" "$module"/target/lib/*.jar "$new/lib"
-    # Maven makes no list while it is offline.
+    # Maven creates no SBOM in offline mode.
     if [ -f "$module/target/$module.cdx.json" ]; then
         cp -p "$module/target/$module.cdx.json" "$new/lib"
     fi
 done
 "$JAVA_HOME/bin/java" -cp "$new/lib/*" registry.agent.config.SettingsSchema >"$new/etc/registry.schema.json"
 
-# rocksdbjni brings 15 platforms, 92 MB: keep the classes as a jar and the two libraries of Linux with glibc beside it,
-# where java.library.path finds them, so that nothing is unpacked to /tmp at each start.
+# The rocksdbjni jar contains native libraries for 15 platforms (92 MB). Keep only the classes in the jar, and put the
+# two libraries for glibc Linux on java.library.path, so that nothing is unpacked to /tmp at startup.
 set -- "$new"/lib/rocksdbjni-*.jar
 if [ -f "$1" ]; then
     slim=target/native/${1##*/}
@@ -42,7 +42,8 @@ if [ -f "$1" ]; then
     cp -p "$slim"/*.so "$new/lib/native"
 fi
 
-# A running agent keeps the files it has open; a reader never sees half a directory.
+# Replace the directory by renaming it. A running agent keeps its open files, and no process sees a partial
+# distribution.
 if [ -d "$dist" ]; then
     rm -rf "$dist.old"
     mv "$dist" "$dist.old"

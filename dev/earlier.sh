@@ -1,17 +1,17 @@
 #!/bin/sh
-# Builds the agent of an earlier version into the directory $1, for tests of rolling upgrades: the last release (tags v*), or, until there
-# is one, the commit that dev/earlier-version names. It gets the libraries of target/registry. Does nothing when it is there already. Wants
-# JAVA_HOME.
+# Builds the previous version of the agent in the directory $1, for the rolling upgrade tests. The previous version is
+# the latest release tag (v*) or, before the first release, the commit in dev/earlier-version. It uses the libraries of
+# target/registry. Does nothing if that version is already built. Requires JAVA_HOME.
 set -eu
 
 to=$1
-# From the commit before, so that a release is tested with the one before it.
+# Search from the parent commit, so that a release is tested against the release before it.
 version=$(git describe --tags --abbrev=0 --match 'v*' HEAD^ 2>/dev/null) || version=$(cat dev/earlier-version)
 if [ "$(cat "$to/version" 2>/dev/null)" = "$version" ]; then
     exit 0
 fi
 if ! git cat-file -e "$version^{commit}" 2>/dev/null; then
-    echo "no rolling upgrade can be tested: this clone does not hold commit $version (a whole one does: git fetch --unshallow)" >&2
+    echo "skipping the rolling upgrade tests: this clone does not contain commit $version. To fetch it: git fetch --unshallow" >&2
     exit 0
 fi
 
@@ -40,7 +40,7 @@ find "$source" -path '*/src/main/java/*' -name '*.java' >"$source/files"
 for resources in "$source"/*/src/main/resources; do
     cp -R "$resources/." "$source/classes"
 done
-# One jar for all modules, the one that the launcher names; the others in its manifest are not there.
+# Put all modules into the jar that the launcher runs. The other module jars in its manifest do not exist.
 jar=$(sed -n 's,.*"$home/lib/\(.*\.jar\)".*,\1,p' "$to/bin/registry")
 (cd "$source" && "$JAVA_HOME/bin/jar" --extract --file "$OLDPWD/target/registry/lib/registry-cli.jar" META-INF/MANIFEST.MF)
 "$JAVA_HOME/bin/jar" --create --file "$to/lib/$jar" --manifest "$source/META-INF/MANIFEST.MF" -C "$source/classes" .

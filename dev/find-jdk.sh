@@ -1,8 +1,8 @@
 #!/bin/sh
-# Prints the home of a JDK 25 or newer: JAVA_HOME, then the javac on PATH, then /usr/lib/jvm.
-# Says in one line what to install when there is none, and fails.
+# Prints the home directory of a JDK 25 or later. Searches JAVA_HOME, then the javac on PATH, then /usr/lib/jvm. If
+# there is none, prints what to install and fails.
 
-# The major version of the JDK in $1, from its release file; nothing if there is none.
+# Prints the major version of the JDK in $1, or nothing if $1 is not a JDK.
 major() {
     [ -x "$1/bin/javac" ] && [ -r "$1/release" ] || return 0
     sed -n 's/^JAVA_VERSION="\([0-9]*\).*/\1/p' "$1/release"

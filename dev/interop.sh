@@ -1,9 +1,10 @@
 #!/bin/bash
-# Real clients, as others have written and packaged them, against a fresh agent of target/registry.
-#   dev/interop.sh [client...]        all by default; prints one line per client, fails when one has failed
-#   INTEROP_OVER=https | unix         through HAProxy to an agent that only listens with TLS and client certificates, or on a UNIX socket
-#   INTEROP_OVER=acl                  to an agent that refuses by default, each with a token that has the rights it needs (docs/reference/acl.md)
-# Fetches what it needs into it-tests/interop/target with apt-get download, npm and Maven; installs nothing.
+# Tests unmodified third-party clients against a new agent from target/registry.
+#   dev/interop.sh [client...]   tests the given clients, or all; prints one line per client and fails if any fails
+#   INTEROP_OVER=https           connects through HAProxy to an agent that requires TLS and client certificates
+#   INTEROP_OVER=unix            connects through HAProxy to an agent that listens only on a Unix socket
+#   INTEROP_OVER=acl             uses default-deny ACLs and the permissions listed in docs/reference/acl.md
+# Downloads the clients into it-tests/interop/target with apt-get, npm and Maven. Installs nothing on the host.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 HERE=$PWD
@@ -17,7 +18,7 @@ FAILED=0
 AGENT=
 RELAY=
 
-# Few clients speak TLS with certificates of their own, and fewer a UNIX socket: HAProxy passes their bytes on.
+# Few clients support client certificates or Unix sockets, so HAProxy proxies their connections.
 relay() {
     cat >"$RUN/relay.cfg" <<C
 defaults
@@ -38,7 +39,7 @@ start_agent() {
     local registry=$HERE/target/registry/bin/registry http="ports { http = $HTTP }"
     export REGISTRY_HOST=127.0.0.1 REGISTRY_PORT=$HTTP REGISTRY_DNS_PORT=$DNS
     export CONSUL_HTTP_ADDR=127.0.0.1:$HTTP
-    # What the agents' configuration says of access control, the tests' own token, and the client's.
+    # The ACL configuration of the agents, the management token of the tests, and the token of the client.
     export REGISTRY_ACL= OPERATOR_TOKEN= CLIENT_TOKEN=
     cat >"$RUN/agent.hcl" <<C
 node_name = "interop" server = true bootstrap_expect = 1 data_dir = "$RUN/data"
@@ -58,7 +59,7 @@ cert_file = \"$RUN/dc1-server-consul-0.pem\" key_file = \"$RUN/dc1-server-consul
             relay "unix@$RUN/http.sock" ;;
         acl)
             OPERATOR_TOKEN=$(cat /proc/sys/kernel/random/uuid)
-            # With encrypted gossip agents need no token for their own nodes.
+            # With gossip encryption, agents need no token for their own nodes.
             REGISTRY_ACL="encrypt = \"$(head -c 32 /dev/urandom | base64)\"
 acl { enabled = true default_policy = \"deny\" tokens { initial_management = \"$OPERATOR_TOKEN\" } }" ;;
     esac
@@ -69,7 +70,7 @@ acl { enabled = true default_policy = \"deny\" tokens { initial_management = \"$
         curl -sf -H "X-Consul-Token: $OPERATOR_TOKEN" "http://$CONSUL_HTTP_ADDR/v1/health/node/interop" | grep -q serfHealth && return
         sleep 0.2
     done
-    echo "the agent does not start:"
+    echo "the agent failed to start:"
     tail -20 "$RUN/agent.log"
     exit 1
 }
@@ -87,7 +88,7 @@ finish() {
 }
 trap finish EXIT
 
-# The content of a Debian package, without installing it.
+# Extracts a Debian package without installing it, and prints the directory.
 debian() {
     local to=$WORK/debian/$1
     if [ ! -d "$to" ]; then
@@ -98,7 +99,7 @@ debian() {
     echo "$to"
 }
 
-# A program of conda-forge, without installing it.
+# Downloads a program from conda-forge into the work directory, and prints its path.
 conda() {
     local to=$WORK/conda/$1
     if [ ! -f "$to/complete" ]; then
@@ -108,11 +109,12 @@ conda() {
     echo "$to/bin/$1"
 }
 
-# Consul's Go module for tests, as a GOPATH. Nomad is built with it, and conda-forge has its source beside Nomad's licences.
+# Prints a GOPATH that contains Consul's Go test helper. Its source is among the license files of conda-forge's Nomad.
 consul_sdk() {
     local to=$WORK/consul-sdk package
     if [ ! -d "$to" ]; then
-        # Only micromamba's cache has the source. Installing again fills it, should it have been emptied.
+        # The source exists only in micromamba's cache. Reinstalling the package restores it after the cache was
+        # cleaned.
         rm -rf "$WORK/conda/nomad" "$to.part"
         conda nomad >/dev/null || return 1
         package=$(sed -n 's/.*"extracted_package_dir": "\(.*\)".*/\1/p' "$WORK"/conda/nomad/conda-meta/nomad-*.json)
@@ -123,7 +125,7 @@ consul_sdk() {
     echo "$to"
 }
 
-# Where the Go libraries of Debian packages are, by the middle of their names.
+# Prints a GOPATH of Debian's Go libraries. Each argument is a package name without its prefix and suffix.
 go_libraries() {
     local package found=
     for package in "$@"; do
@@ -132,7 +134,7 @@ go_libraries() {
     echo "$found"
 }
 
-# Where the libraries of Debian packages are.
+# Prints the shared library path of the given Debian packages.
 libraries() {
     local package found=
     for package in "$@"; do
@@ -147,7 +149,7 @@ npm_packages() {
         npm install --no-audit --no-fund consul1@npm:consul@1.2.0 consul2@npm:consul@2.0.1 >>"$RUN/fetch.log" 2>&1
 }
 
-# Which sources are newer than what was made of them.
+# Prints the sources that are newer than the build output $1.
 newer() {
     if [ -f "$1" ]; then
         find "$2/pom.xml" "$2/src" -newer "$1" -type f
@@ -156,7 +158,7 @@ newer() {
     fi
 }
 
-# The programs in it-tests/interop/$1, with the clients that they use.
+# Compiles the programs in it-tests/interop/$1 and prints their class path.
 java_classes() {
     local classpath=$WORK/$1/classpath
     if [ -n "$(newer "$classpath" "it-tests/interop/$1")" ]; then
@@ -166,7 +168,7 @@ java_classes() {
     echo "it-tests/interop/$1/target/classes:$(cat "$classpath")"
 }
 
-# The application of Spring Cloud Consul in one of its versions, with the Spring Boot that goes with it.
+# Compiles the Spring Cloud Consul application with the given versions and prints its class path.
 spring_classes() {
     local target=$WORK/spring-$1
     if [ -n "$(newer "$target/classpath" it-tests/interop/spring)" ]; then
@@ -177,7 +179,7 @@ spring_classes() {
     echo "$target/classes:$(cat "$target/classpath")"
 }
 
-# Where the Python modules of Debian packages are.
+# Prints the Python module path of the given Debian packages.
 modules() {
     local package found=
     for package in "$@"; do
@@ -186,7 +188,7 @@ modules() {
     echo "$found"
 }
 
-# The rights that docs/reference/acl.md names for a client, here for services, keys and events whose names begin with its own prefix.
+# Prints the ACL rules that docs/reference/acl.md lists for a client, limited to the client's own name prefix.
 rules() {
     local own=
     case $1 in
@@ -220,8 +222,8 @@ agent_prefix "" { policy = "read" } node_prefix "" { policy = "read" }' ;;
     esac
 }
 
-# Makes the token of a client. DNS has none to send: the anonymous one gets the rights. python3-consul sends it with few of its requests,
-# Nomad not with those of templates: the agent takes it for those without one.
+# Creates the token of a client. DNS queries carry no token, so the anonymous token gets their permissions.
+# python3-consul and Nomad's templates omit the token from some requests, so it also becomes the agent's default token.
 grant() {
     local acl="$HERE/target/registry/bin/registry acl" default= templates=
     [ "$1" = nomad ] && templates="-templated-policy builtin/nomad-server -templated-policy builtin/nomad-client"
@@ -241,7 +243,7 @@ grant() {
         "http://$CONSUL_HTTP_ADDR/v1/agent/token/default" || FAILED=1
 }
 
-# Prints the line of a client: its name, then how it is run.
+# Runs a client and prints its result. Arguments: the client's name and the command.
 report() {
     local name=$1
     shift

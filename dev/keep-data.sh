@@ -1,6 +1,7 @@
 #!/bin/sh
-# Keeps data directories of this version for later ones: starts a server and a client agent of target/registry, writes every kind of
-# row, kills both, and puts their directories and last answers into it-tests/src/test/resources/data/VERSION. Wants curl.
+# Saves data directories of this version, so that later versions can be tested against them. Starts a server and a
+# client agent from target/registry, writes sample data, and kills both. Their data directories and API responses go to
+# it-tests/src/test/resources/data/VERSION. Requires curl.
 set -eu
 
 to=$PWD/it-tests/src/test/resources/data/${1:?usage: dev/keep-data.sh VERSION}

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Runs the commands of the installation, cluster, upgrade and migration guides with the packages in target/packages, and checks the results.
-# Its machines are Debian roots without Java, each with a running systemd, in namespaces and on a network of their own; nothing of them
-# is left. Wants root, debootstrap and rpm; the first run fetches Debian's packages.
-#   dev/packages-test.sh          everything
-#   dev/packages-test.sh one      only these parts, in this order: one article cluster companion upgrade alerts rpm migration
-#   EARLIER=/DIR dev/packages-test.sh cluster upgrade     begins with the packages of an earlier version
+# Tests the packages in target/packages by running the commands of the installation, cluster, upgrade and migration
+# guides. Each test host is a Debian root file system without Java that runs systemd in its own namespaces. Requires
+# root, debootstrap and rpm. The first run downloads Debian's packages.
+#   dev/packages-test.sh          runs all parts
+#   dev/packages-test.sh PART...  runs some parts, in this order: one article cluster haproxy upgrade alerts rpm migration
+#   EARLIER=/DIR dev/packages-test.sh cluster upgrade     starts with the packages of an earlier version
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 packages=$PWD/target/packages
@@ -19,7 +19,7 @@ die() {
     exit 1
 }
 
-# A Debian root, and in its cache of packages what the machines install later.
+# Creates the base root file system and fills its package cache with the packages that the hosts install later.
 make_base() {
     rm -rf "$base.new"
     debootstrap --variant=minbase --include=systemd-sysv,dbus,adduser,curl,jq,iproute2,procps bookworm "$base.new" >"$work/debootstrap.log" \
@@ -35,15 +35,15 @@ make_base() {
 }
 
 if [[ -z ${PACKAGES_TEST-} ]]; then
-    [[ $(id -u) == 0 ]] || die "only root can start machines"
+    [[ $(id -u) == 0 ]] || die "the test hosts can be started only by root"
     for program in debootstrap rpm unshare nsenter ip; do
         command -v $program >/dev/null || die "$program is not installed (apt install debootstrap rpm util-linux iproute2)"
     done
-    ls "$packages"/registry-agent_*.deb >/dev/null 2>&1 || die "no packages: make packages"
+    ls "$packages"/registry-agent_*.deb >/dev/null 2>&1 || die "no packages found. To build them: make packages"
     rm -rf "$work"
     mkdir -p "$work"
     [[ -d $base ]] || make_base
-    # Whatever is started or mounted from here on ends with this script.
+    # The namespaces ensure that all processes and mounts are removed when this script exits.
     PACKAGES_TEST=1 exec unshare --mount --net --pid --fork --kill-child --mount-proc --propagation private "$0" "$@"
 fi
 
@@ -58,7 +58,7 @@ finish() {
     for name in "${!pids[@]}"; do
         if ((code)); then
             printf '\n--- log of %s:\n' "$name" >&2
-            in_machine "$name" 'journalctl --no-pager -n 25 -u registry -u consul -u registry-haproxy' >&2 || true
+            on_host "$name" 'journalctl --no-pager -n 25 -u registry -u consul -u registry-haproxy' >&2 || true
         fi
         kill -9 "${pids[$name]}" || true
     done
@@ -74,7 +74,7 @@ finish() {
 }
 trap finish EXIT
 
-# Mounts a new root for the machine $1.
+# Mounts a new root file system for the host $1.
 root_of() {
     local dir=$work/$1
     mkdir -p "$dir"/{upper,work,root}
@@ -82,7 +82,7 @@ root_of() {
     cp "${EARLIER:-$packages}"/*.deb "$dir/root/root"
 }
 
-# What the first process of a machine does before it becomes systemd.
+# The script that PID 1 of a host runs before it executes systemd.
 init='
 set -e
 root=$1
@@ -111,7 +111,7 @@ echo "127.0.0.1 localhost $2" >"$root/etc/hosts"
 exec env -i container=test PATH=/usr/sbin:/usr/bin:/sbin:/bin chroot "$root" /lib/systemd/systemd --log-target=console </dev/null
 '
 
-# Starts the machine $1 with the address $2.
+# Starts the host $1 with the address $2.
 boot() {
     local name=$1 address=$2 cgroup=$cgroups/registry-test-$1 parent
     root_of "$name"
@@ -128,18 +128,18 @@ boot() {
     within 60 "$name" 'systemctl is-system-running | grep -qE "running|degraded"'
 }
 
-# Runs the script $2 on the machine $1, as root in his home.
-in_machine() {
+# Runs the script $2 on the host $1, as root in /root.
+on_host() {
     nsenter --target "${pids[$1]}" --mount --pid --cgroup --uts --ipc --net --root --wd \
         env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive \
         bash -c "set -e; cd; $2"
 }
 
-# Waits at most $1 seconds until the script $3 succeeds on the machine $2.
+# Waits at most $1 seconds until the script $3 succeeds on the host $2.
 within() {
     local end=$((SECONDS + $1))
-    until in_machine "$2" "$3" >"$work/last" 2>&1; do
-        ((SECONDS < end)) || die "$2: not within $1 s: $3: $(tail -n 5 "$work/last")"
+    until on_host "$2" "$3" >"$work/last" 2>&1; do
+        ((SECONDS < end)) || die "$2: timed out after $1 s: $3: $(tail -n 5 "$work/last")"
         sleep 0.3
     done
 }
@@ -148,7 +148,7 @@ say() {
     printf '%4d s  %s\n' "$SECONDS" "$*"
 }
 
-# Runs the shell blocks of the page $1, or only those of its section $2, on the machines that each block names. KEY becomes a gossip key.
+# Runs the shell blocks of the page $1, or only those of its section $2, on the hosts that each block names. KEY is replaced by a gossip key.
 declare -i blocks=0
 install_page=docs/getting-started/install.md
 cluster_page=docs/getting-started/cluster.md
@@ -165,10 +165,10 @@ follow() {
                 if [[ -n $inside && -n $names ]]; then
                     text=${text//KEY/$key}
                     for name in $names; do
-                        # The clients ask their own agents, whose turn comes behind the servers'.
+                        # Stop the load that goes through the client agents, because those agents are upgraded next.
                         [[ $1/$name != "$upgrade_page/web1" ]] || rm -f "$work/servers"
                         say "$name: ${text%%$'\n'*}"
-                        in_machine "$name" "$text" >"$work/$name/output" 2>&1 || die "$name: $text$(tail -n 20 "$work/$name/output")"
+                        on_host "$name" "$text" >"$work/$name/output" 2>&1 || die "$name: $text$(tail -n 20 "$work/$name/output")"
                     done
                     blocks+=1
                 fi
@@ -183,46 +183,46 @@ leader='curl -sf localhost:8500/v1/status/leader | grep -q :'
 
 part_one() {
     boot one 10.0.0.10
-    in_machine one '! command -v java'
-    in_machine one 'find / -xdev -not -path "/var/log/*" -not -path "/var/cache/*" -not -path "/var/lib/dpkg/*" | sort >/var/cache/before'
+    on_host one '! command -v java'
+    on_host one 'find / -xdev -not -path "/var/log/*" -not -path "/var/cache/*" -not -path "/var/lib/dpkg/*" | sort >/var/cache/before'
     follow "$install_page" 'Install the packages'
     within 60 one "$leader"
     within 60 one 'registry catalog services | grep -qx ssh'
     within 60 one 'systemctl show -p StatusText registry | grep -q "=leader one, 1 server, 1 service"'
-    in_machine one 'test "$(stat -c "%a %U:%G" /etc/registry.hcl /etc/consul.d /var/lib/registry | tr "\n" ,)" = "640 root:registry,750 root:registry,700 registry:registry,"'
-    in_machine one 'test "$(ps -o user= -C registry)" = registry'
-    # The cache is used: nearly all classes come out of it.
-    in_machine one 'REGISTRY_JAVA_OPTS=-Xlog:class+load:file=/tmp/classes registry members >/dev/null
+    on_host one 'test "$(stat -c "%a %U:%G" /etc/registry.hcl /etc/consul.d /var/lib/registry | tr "\n" ,)" = "640 root:registry,750 root:registry,700 registry:registry,"'
+    on_host one 'test "$(ps -o user= -C registry)" = registry'
+    # Check that nearly all classes are loaded from the AOT cache.
+    on_host one 'REGISTRY_JAVA_OPTS=-Xlog:class+load:file=/tmp/classes registry members >/dev/null
         test "$(grep -c "shared objects file" /tmp/classes)" -gt 2000 && test "$(grep -vc "shared objects file" /tmp/classes)" -lt 500'
-    in_machine one 'size=$(dpkg-query -W -f "\${Installed-Size}" registry-agent); echo "$size KB" >&2; test "$size" -lt 190000'
-    in_machine one 'man() { zcat "/usr/share/man/man1/$1.1.gz"; }; man registry | grep -q "^.SH COMMANDS"
+    on_host one 'size=$(dpkg-query -W -f "\${Installed-Size}" registry-agent); echo "$size KB" >&2; test "$size" -lt 190000'
+    on_host one 'man() { zcat "/usr/share/man/man1/$1.1.gz"; }; man registry | grep -q "^.SH COMMANDS"
         . /usr/share/bash-completion/completions/registry; COMP_WORDS=(registry mem) COMP_CWORD=1; _registry; test "${COMPREPLY[*]}" = members'
 
-    say 'one: a stopped unit has not failed, a stuck agent is started again'
-    in_machine one 'systemctl stop registry; test "$(systemctl is-active registry)" = inactive'
-    in_machine one 'mkdir -p /run/systemd/system/registry.service.d; printf "[Service]\nWatchdogSec=6\n" >/run/systemd/system/registry.service.d/test.conf
+    say 'one: stopping the unit is not a failure, and the watchdog restarts a hung agent'
+    on_host one 'systemctl stop registry; test "$(systemctl is-active registry)" = inactive'
+    on_host one 'mkdir -p /run/systemd/system/registry.service.d; printf "[Service]\nWatchdogSec=6\n" >/run/systemd/system/registry.service.d/test.conf
         systemctl daemon-reload; systemctl start registry; kill -STOP "$(systemctl show -p MainPID --value registry)"'
     within 90 one 'test "$(systemctl show -p NRestarts --value registry)" -ge 1 && systemctl is-active registry'
-    in_machine one 'rm -r /run/systemd/system/registry.service.d; systemctl daemon-reload'
+    on_host one 'rm -r /run/systemd/system/registry.service.d; systemctl daemon-reload'
 
-    say 'one: the name consul'
-    in_machine one 'apt install ./registry-as-consul_*.deb && systemctl disable --now registry && systemctl enable --now consul && consul members' >"$work/last" 2>&1
+    say 'one: the consul command and service'
+    on_host one 'apt install ./registry-as-consul_*.deb && systemctl disable --now registry && systemctl enable --now consul && consul members' >"$work/last" 2>&1
     within 60 one "$leader && consul catalog services | grep -qx ssh"
-    in_machine one 'consul leave; sleep 2; test "$(systemctl is-active consul)" = inactive && apt purge registry-as-consul' >"$work/last" 2>&1
+    on_host one 'consul leave; sleep 2; test "$(systemctl is-active consul)" = inactive && apt purge registry-as-consul' >"$work/last" 2>&1
 
     follow "$install_page" Uninstall
-    in_machine one 'rm -f /etc/consul.d/ssh.json; rmdir /etc/consul.d 2>/dev/null || true
+    on_host one 'rm -f /etc/consul.d/ssh.json; rmdir /etc/consul.d 2>/dev/null || true
         find / -xdev -not -path "/var/log/*" -not -path "/var/cache/*" -not -path "/var/lib/dpkg/*" | sort | comm -13 /var/cache/before - \
             | grep -vE "^/(tmp|root|run|dev|proc|sys|etc/(passwd|group|shadow|gshadow|subuid|subgid)-?$|var/tmp|var/lib/(apt|systemd))" >/tmp/left || true
-        test ! -s /tmp/left || { cat /tmp/left; exit 1; }' || die "left after the removal"
+        test ! -s /tmp/left || { cat /tmp/left; exit 1; }' || die "files remain after the packages were removed"
     say 'one: ok'
 }
 
-# The recipe of an article of 2014, as it was typed then.
+# Runs a Consul and HAProxy recipe from 2014 without changes.
 part_article() {
     boot article 10.0.0.11
-    in_machine article 'apt install ./registry-agent_*.deb ./registry-as-consul_*.deb haproxy python3' >"$work/last" 2>&1 || die "$(cat "$work/last")"
-    in_machine article 'cat >/etc/consul.d/web.json <<END
+    on_host article 'apt install ./registry-agent_*.deb ./registry-as-consul_*.deb haproxy python3' >"$work/last" 2>&1 || die "$(cat "$work/last")"
+    on_host article 'cat >/etc/consul.d/web.json <<END
 {
   "service": {
     "name": "web-frontend",
@@ -254,21 +254,21 @@ systemd-run --unit web python3 -m http.server 80
 systemd-run --unit agent consul agent -server -bootstrap-expect 1 -data-dir /tmp/consul -node=agent-one -config-dir /etc/consul.d
 ' >"$work/last" 2>&1
     within 60 article "$leader"
-    in_machine article 'systemd-run --unit watch consul watch -type=service -service=web-frontend /usr/local/bin/update_haproxy.sh' >"$work/last" 2>&1
+    on_host article 'systemd-run --unit watch consul watch -type=service -service=web-frontend /usr/local/bin/update_haproxy.sh' >"$work/last" 2>&1
     within 60 article 'grep -q "server 10.0.0.11 10.0.0.11:80 check" /etc/haproxy/haproxy_backend.cfg'
     within 60 article 'journalctl -u haproxy | grep -qi reload'
     within 60 article 'test "$(curl -s localhost:8500/v1/health/checks/web-frontend | jq -r ".[].Status")" = passing'
     say 'article: ok'
 }
 
-# Asks again and again until the file $1 is gone, and notes each failure in $2; the rest is the question.
-ask_on() {
-    local while_there=$1 failures=$2 asked=0
+# Repeats the command $3... while the file $1 exists, and appends each failure to the file $2.
+repeat_while() {
+    local marker=$1 failures=$2 attempts=0
     shift 2
-    while [[ -e $while_there ]]; do
+    while [[ -e $marker ]]; do
         "$@" >"$failures.last" 2>&1 || { date +%T; cat "$failures.last"; } >>"$failures"
-        asked=$((asked + 1))
-        echo $asked >"$failures.asked"
+        attempts=$((attempts + 1))
+        echo $attempts >"$failures.attempts"
         sleep 0.05
     done
 }
@@ -283,28 +283,29 @@ part_cluster() {
     within 60 web1 'test "$(registry operator raft list-peers | grep -cE "leader|follower")" = 3'
     within 60 s1 'test "$(curl -s "localhost:8500/v1/health/service/web?passing" | jq length)" = 2'
     within 60 web2 'curl -sf localhost >/dev/null'
-    in_machine web2 'systemctl show -p StatusText registry | grep -q "=3 servers, 1 service"'
+    on_host web2 'systemctl show -p StatusText registry | grep -q "=3 servers, 1 service"'
     say 'cluster: ok'
 }
 
-# Wants the cluster. The companion refuses a wrong input, reads a right one, and is started again when it was killed.
-part_companion() {
-    in_machine web2 'input=/etc/registry-haproxy.yaml
-        cp $input right.yaml
-        sed "s/^  web:/&\n    slots: many/" right.yaml >$input
+# Checks that registry-haproxy rejects an invalid configuration, reloads a valid one, and restarts after SIGKILL.
+# Requires the cluster part.
+part_haproxy() {
+    on_host web2 'input=/etc/registry-haproxy.yaml
+        cp $input valid.yaml
+        sed "s/^  web:/&\n    slots: many/" valid.yaml >$input
         if systemctl reload registry-haproxy; then exit 1; fi
         journalctl -u registry-haproxy | grep -F "$input:6: services.web.slots: expected a number"
         systemctl is-active registry-haproxy && curl -sf localhost
-        sed "s/:80/:81/" right.yaml >$input
+        sed "s/:80/:81/" valid.yaml >$input
         systemctl reload registry-haproxy' >"$work/last" 2>&1 || die "$(cat "$work/last")"
     within 30 web2 'curl -sf localhost:81'
-    in_machine web2 'cp right.yaml /etc/registry-haproxy.yaml; systemctl kill -s KILL registry-haproxy'
+    on_host web2 'cp valid.yaml /etc/registry-haproxy.yaml; systemctl kill -s KILL registry-haproxy'
     within 60 web2 'curl -sf localhost && systemctl is-active registry-haproxy'
-    in_machine web2 'test "$(systemctl show -p NRestarts --value registry-haproxy)" = 1'
-    say 'companion: ok'
+    on_host web2 'test "$(systemctl show -p NRestarts --value registry-haproxy)" = 1'
+    say 'haproxy: ok'
 }
 
-# Wants the cluster.
+# Upgrades the cluster under load. Requires the cluster part.
 part_upgrade() {
     local name version new=$work/new
     dpkg-deb -R "$packages"/registry-agent_*.deb "$new"
@@ -316,48 +317,48 @@ part_upgrade() {
         mkdir "$work/$name/root/root/new"
         cp "$work/registry-agent_new.deb" "$work/$name/root/root/new"
     done
-    in_machine s1 'curl -sf -X PUT -d kept localhost:8500/v1/kv/kept >/dev/null'
+    on_host s1 'curl -sf -X PUT -d kept localhost:8500/v1/kv/kept >/dev/null'
     for name in s1 web1; do
-        in_machine "$name" 'id=$(curl -sf -X PUT localhost:8500/v1/session/create | jq -r .ID)
+        on_host "$name" 'id=$(curl -sf -X PUT localhost:8500/v1/session/create | jq -r .ID)
             curl -sf -X PUT "localhost:8500/v1/kv/lock/$HOSTNAME?acquire=$id" | grep true' >"$work/last" 2>&1 || die "no lock on $name: $(cat "$work/last")"
     done
     touch "$work/servers" "$work/all"
-    ask_on "$work/servers" "$work/writes" in_machine web1 'curl -sSf -m 20 -X PUT -d x localhost:8500/v1/kv/load' &
-    ask_on "$work/servers" "$work/reads" in_machine web2 'curl -sSf -m 20 "localhost:8500/v1/kv/kept?consistent" && curl -sSf -m 20 "localhost:8500/v1/health/service/web?passing" | grep -q web' &
-    ask_on "$work/all" "$work/requests" curl -sSf -m 20 http://10.0.0.5/ &
-    # Repeated while the asked server is updated itself.
-    ask_on "$work/all" "$work/instances" in_machine s1 'curl -sSf --retry 9 --retry-delay 1 --retry-all-errors "localhost:8500/v1/health/service/web?passing" | jq -e "length == 2"' &
+    repeat_while "$work/servers" "$work/writes" on_host web1 'curl -sSf -m 20 -X PUT -d x localhost:8500/v1/kv/load' &
+    repeat_while "$work/servers" "$work/reads" on_host web2 'curl -sSf -m 20 "localhost:8500/v1/kv/kept?consistent" && curl -sSf -m 20 "localhost:8500/v1/health/service/web?passing" | grep -q web' &
+    repeat_while "$work/all" "$work/requests" curl -sSf -m 20 http://10.0.0.5/ &
+    # Retry, because this server is also restarted.
+    repeat_while "$work/all" "$work/instances" on_host s1 'curl -sSf --retry 9 --retry-delay 1 --retry-all-errors "localhost:8500/v1/health/service/web?passing" | jq -e "length == 2"' &
     follow "$upgrade_page"
     rm "$work/all"
     for name in s1 s2 s3 web1 web2; do
-        in_machine "$name" "dpkg-query -W registry-agent | grep -qF '$version+new' && systemctl is-active registry
+        on_host "$name" "dpkg-query -W registry-agent | grep -qF '$version+new' && systemctl is-active registry
             readlink /proc/\$(systemctl show -p MainPID --value registry)/exe | grep 'runtime/bin/java\$'" >"$work/last" 2>&1 \
             || die "$name does not run the new version: $(cat "$work/last")"
     done
     within 60 web1 'test "$(curl -sf "localhost:8500/v1/kv/kept?raw")" = kept'
-    in_machine web1 'test "$(curl -sf "localhost:8500/v1/kv/lock?recurse" | jq "map(select(.Session)) | length")" = 2' || die "a lock was lost during the upgrade"
+    on_host web1 'test "$(curl -sf "localhost:8500/v1/kv/lock?recurse" | jq "map(select(.Session)) | length")" = 2' || die "a lock was lost during the upgrade"
     for name in writes reads requests instances; do
-        say "$name during the upgrade: $(cat "$work/$name.asked"), failed: $(cat "$work/$name" 2>/dev/null | wc -l)"
+        say "$name during the upgrade: $(cat "$work/$name.attempts"), failed: $(cat "$work/$name" 2>/dev/null | wc -l)"
         [[ ! -s $work/$name ]] || die "failed during the upgrade: $(cat "$work/$name")"
     done
 }
 
-# Evaluates the alerts on what the cluster measures, which it wants.
+# Evaluates the alert rules against the cluster's metrics. Requires the cluster part.
 part_alerts() {
     local prometheus=$base/opt/prometheus/usr/bin api=http://127.0.0.1:9090/api/v1 name
-    # Prometheus reads over the network.
+    # Prometheus scrapes the agents over the network.
     for name in s1 s2 s3; do
-        in_machine "$name" 'cat >/etc/consul.d/metrics.hcl <<END
+        on_host "$name" 'cat >/etc/consul.d/metrics.hcl <<END
 client_addr = "0.0.0.0"
 telemetry { prometheus_retention_time = "5m" disable_hostname = true }
 END
 systemctl restart registry'
         within 60 "$name" "$leader"
     done
-    in_machine web2 'echo "listen: 0.0.0.0:9199" >>/etc/registry-haproxy.yaml; systemctl restart registry-haproxy'
-    in_machine s1 'curl -sf -X PUT -d x localhost:8500/v1/kv/load >/dev/null'
+    on_host web2 'echo "listen: 0.0.0.0:9199" >>/etc/registry-haproxy.yaml; systemctl restart registry-haproxy'
+    on_host s1 'curl -sf -X PUT -d x localhost:8500/v1/kv/load >/dev/null'
     "$prometheus/promtool" check rules registry-agent/src/main/dist/etc/prometheus-alerts.yaml >"$work/last" 2>&1 || die "$(cat "$work/last")"
-    # Sooner than in life.
+    # Make the alerts fire sooner than in production.
     sed -E 's/for: .*/for: 1s/' registry-agent/src/main/dist/etc/prometheus-alerts.yaml >"$work/rules.yaml"
     cat >"$work/prometheus.yaml" <<END
 global: {scrape_interval: 1s, evaluation_interval: 1s}
@@ -372,35 +373,35 @@ scrape_configs:
 END
     "$prometheus/prometheus" --config.file="$work/prometheus.yaml" --storage.tsdb.path="$work/tsdb" \
         --web.listen-address=127.0.0.1:9090 >"$work/prometheus.log" 2>&1 &
-    # How slow writes are says more of the machine that the test runs on.
+    # Write latency depends mostly on the host that runs the test.
     local firing='ALERTS{alertstate="firing",alertname!="RegistrySlowWrites"}'
-    ask() { curl -sf --data-urlencode "query=$1" "$api/query" | jq -r '.data.result[] | .metric.alertname // .metric.__name__' | sort -u; }
+    query() { curl -sf --data-urlencode "query=$1" "$api/query" | jq -r '.data.result[] | .metric.alertname // .metric.__name__' | sort -u; }
     for name in $(grep -oE '(consul|registry_haproxy)_[A-Za-z_]+' "$work/rules.yaml" | grep -vE 'agent_tls|snapshot_agent' | sort -u); do
         local end=$((SECONDS + 60))
-        until [[ $(ask "$name") == "$name" ]]; do
-            ((SECONDS < end)) || die "an alert uses $name, which nobody measures"
+        until [[ $(query "$name") == "$name" ]]; do
+            ((SECONDS < end)) || die "an alert uses $name, which no program exports"
             sleep 0.5
         done
     done
     sleep 5
-    [[ -z $(ask "$firing") ]] || die "alerts of a healthy cluster: $(ask "$firing")"
-    in_machine s3 'systemctl stop registry'
-    in_machine web1 'systemctl stop web' && in_machine web2 'systemctl stop web'
+    [[ -z $(query "$firing") ]] || die "alerts are firing for a healthy cluster: $(query "$firing")"
+    on_host s3 'systemctl stop registry'
+    on_host web1 'systemctl stop web' && on_host web2 'systemctl stop web'
     local end=$((SECONDS + 90)) wanted=$'HaproxyServiceWithoutInstances\nRegistryAgentDown\nRegistryServerMissing\nRegistryServerUnhealthy\nRegistryServicesDown'
-    until [[ $(ask "$firing") == "$wanted" ]]; do
-        ((SECONDS < end)) || die "expected these alerts: $wanted, and there are: $(ask "$firing")"
+    until [[ $(query "$firing") == "$wanted" ]]; do
+        ((SECONDS < end)) || die "expected these alerts: $wanted, but found: $(query "$firing")"
         sleep 0.5
     done
-    in_machine s2 'systemctl stop registry'
+    on_host s2 'systemctl stop registry'
     end=$((SECONDS + 90))
-    until ask "$firing" | grep -qx RegistryNoLeader; do
+    until query "$firing" | grep -qx RegistryNoLeader; do
         ((SECONDS < end)) || die "no alert for a cluster without a leader"
         sleep 0.5
     done
     say 'alerts: ok'
 }
 
-# There is no such distribution here: the files and scripts of the .rpm in a Debian root.
+# Tests the files and scriptlets of the .rpm packages. They are installed in a Debian root file system, not on Red Hat.
 part_rpm() {
     root_of rpm
     local root=$work/rpm/root
@@ -416,16 +417,17 @@ part_rpm() {
         consul members | grep alive
         consul leave' >"$work/last" 2>&1 || die "rpm: $(cat "$work/last" "$root/tmp/log")"
     rpm --root "$root" --dbpath /var/lib/rpm --nodeps --erase registry-as-consul registry-haproxy registry-agent >"$work/last" 2>&1 || die "rpm: $(cat "$work/last")"
-    [[ ! -e $root/usr/lib/registry && ! -e $root/usr/bin/consul ]] || die "rpm: left after the removal"
+    [[ ! -e $root/usr/lib/registry && ! -e $root/usr/bin/consul ]] || die "rpm: files remain after the packages were removed"
     say 'rpm: ok'
 }
 
-# Each command of docs/guides/migrate-from-consul.md on a server whose data are a real Consul's. A script that saves its snapshot stands for the program.
+# Runs each command of docs/guides/migrate-from-consul.md on a server with data from a real Consul. A script that copies
+# a saved snapshot replaces the consul binary.
 part_migration() {
     local data=consul-data/src/test/resources/consul line inside=
     boot migration 10.0.0.13
     cp "$data/plain.snap" "$data/plain-data-dir.tar.gz" "$work/migration/root/root"
-    in_machine migration '
+    on_host migration '
         useradd --system --shell /bin/false consul
         tar -xzf plain-data-dir.tar.gz && mv plain /opt/consul && chmod 700 /opt/consul
         mkdir -p /etc/consul.d /etc/systemd/system/registry.service.d
@@ -439,18 +441,18 @@ part_migration() {
         case $line in
             '```sh') inside=yes ;;
             '```') inside= ;;
-            *) [[ -z $inside ]] || in_machine migration "$line" >"$work/last" 2>&1 || die "$line: $(cat "$work/last")" ;;
+            *) [[ -z $inside ]] || on_host migration "$line" >"$work/last" 2>&1 || die "$line: $(cat "$work/last")" ;;
         esac
         if [[ $line == 'registry kv get -keys' ]]; then
-            in_machine migration 'test "$(curl -s "localhost:8500/v1/kv/?keys" | jq length)" = 308'
-            in_machine migration '[ "$(systemctl is-enabled consul registry | xargs)" = "disabled enabled" ]' || die "migration: Consul comes back at the next boot"
+            on_host migration 'test "$(curl -s "localhost:8500/v1/kv/?keys" | jq length)" = 308'
+            on_host migration '[ "$(systemctl is-enabled consul registry | xargs)" = "disabled enabled" ]' || die "migration: Consul would start again at the next boot"
         fi
     done 3<docs/guides/migrate-from-consul.md
     say 'migration: ok'
 }
 
 parts=("$@")
-((${#parts[@]})) || parts=(one article cluster companion upgrade alerts rpm migration)
+((${#parts[@]})) || parts=(one article cluster haproxy upgrade alerts rpm migration)
 for part in "${parts[@]}"; do
     "part_$part"
 done
@@ -458,4 +460,4 @@ if ((${#parts[@]} == 8)); then
     written=$(grep -h '^```sh ' "$install_page" "$cluster_page" "$upgrade_page" | grep -vcE ' (run|example)$')
     ((blocks == written)) || die "only $blocks of the $written documented blocks were run"
 fi
-say 'all is well'
+say 'all parts passed'

@@ -1,7 +1,8 @@
 #!/bin/sh
-# Makes packages of the distribution with a Java runtime $1 in target/packages: registry-agent, registry-haproxy and registry-as-consul, as .deb, and as .rpm
-# if rpmbuild is there. Wants JAVA_HOME and dpkg-deb. For the platform of that JDK. Equal sources give equal packages, but for the start-up
-# caches (AOT=no leaves them out). XZ_LEVEL (1) is how hard the .deb is compressed.
+# Builds the packages registry-agent, registry-haproxy and registry-as-consul in target/packages, from the distribution
+# with a Java runtime in $1. Always builds .deb files, and also .rpm files if rpmbuild is installed. Requires JAVA_HOME
+# and dpkg-deb. The packages are reproducible except for the AOT caches, which AOT=no omits. XZ_LEVEL sets the
+# compression level of the .deb files (default: 1).
 set -eu
 umask 022
 
@@ -15,11 +16,11 @@ export SOURCE_DATE_EPOCH
 rm -rf "$out"
 mkdir -p "$out"
 if [ "${AOT-}" != no ] && ! [ -e "$home/lib/server.aot" ]; then
-    echo "the start-up caches are missing, see above: try again, or add AOT=no for packages without them" >&2
+    echo "the AOT caches are missing; see the error above. Try again, or set AOT=no to build packages without them" >&2
     exit 1
 fi
 
-# The jars that the manifest of the jar $1 names, and itself.
+# Prints the jar $1 and the jars on its manifest's class path.
 jars_of() {
     (cd "$out" && "$JAVA_HOME/bin/jar" --extract --file "$home/lib/$1" META-INF/MANIFEST.MF)
     tr -d '\r' <"$out/META-INF/MANIFEST.MF" | sed -e ':a' -e 'N;$!ba' -e 's/\n //g' | sed -n 's/^Class-Path: //p' | tr ' ' '\n'
@@ -27,7 +28,7 @@ jars_of() {
     rm -r "$out/META-INF"
 }
 
-# Copies the list of the libraries of the module $1 to $2. Maven makes none while it is offline.
+# Copies the SBOM of the module $1 to $2. Maven creates no SBOM in offline mode.
 libraries() {
     [ ! -e "$home/lib/$1.cdx.json" ] || cp -p "$home/lib/$1.cdx.json" "$2"
 }
@@ -37,13 +38,13 @@ launcher_files() {
     find "$home/lib" -maxdepth 1 -type f ! -name '.*' ! -name '*.jar' ! -name '*.aot*' ! -name '*.cdx.json' -exec cp -p {} "$1" \;
 }
 
-# A unit of the tarball, for programs in /usr/bin. $2 is the program's manual page.
+# Prints the tarball's systemd unit $1, adapted to programs in /usr/bin. $2 names the manual page.
 unit() {
     sed -e '1,/^\[Unit\]/{/^#/d}' -e 's,/opt/registry/bin/,/usr/bin/,' -e "s,^Documentation=.*,Documentation=man:$2(1)," \
         "$home/etc/systemd/$1.service"
 }
 
-# The page $2 or the completion of the class $3 in the jar $1.
+# Prints the manual page or the completion script ($2) that the class $3 in the jar $1 generates.
 page() {
     "$home/runtime/bin/java" -XX:TieredStopAtLevel=1 -cp "$home/lib/$1" "$3" "$2"
 }
@@ -63,7 +64,7 @@ cp -Rp "$home/runtime" "$agent/$lib"
 cp -Rp "$home/lib/native" "$agent/$lib/lib"
 launcher_files "$agent/$lib/lib"
 libraries registry-cli "$agent/$lib/lib"
-# Without the cache for client agents alone, which would be a quarter of the package.
+# Omit the client agent's AOT cache, which would be a quarter of the package.
 find "$home/lib" -name '*.aot*' ! -name 'client.*' -exec cp -p {} "$agent/$lib/lib" \;
 for jar in $(jars_of registry-cli.jar); do
     cp -p "$home/lib/$jar" "$agent/$lib/lib"
@@ -73,7 +74,7 @@ unit registry registry >"$agent/$units/registry.service"
 page registry-cli.jar completion registry.cli.ManualPages >"$agent/$completions/registry"
 page registry-cli.jar man registry.cli.ManualPages | gzip -9n >"$agent/usr/share/man/man1/registry.1.gz"
 
-# With jars of its own, so that each of the two packages can be upgraded alone; the runtime is the agent's.
+# This package has its own copy of the jars, so that it can be upgraded separately. It uses the agent's Java runtime.
 mkdir -p "$haproxy/usr/bin" "$haproxy/$units" "$haproxy/$completions" "$haproxy/usr/share/man/man1" "$haproxy/etc" "$haproxy/$lib-haproxy/bin" \
     "$haproxy/$lib-haproxy/lib"
 cp "$home/etc/registry-haproxy.yaml" "$haproxy/etc"
@@ -93,7 +94,7 @@ mkdir -p "$consul/usr/bin" "$consul/$units" "$consul/$completions" "$consul/usr/
 ln -s registry "$consul/usr/bin/consul"
 ln -s registry "$consul/$completions/consul"
 ln -s registry.1.gz "$consul/usr/share/man/man1/consul.1.gz"
-sed -e 's,/usr/bin/registry,/usr/bin/consul,' -e 's,^Description=.*,Description=registry agent in the place of Consul,' \
+sed -e 's,/usr/bin/registry,/usr/bin/consul,' -e 's,^Description=.*,Description=registry agent (replaces Consul),' \
     -e '/^\[Unit\]/a Conflicts=registry.service' "$agent/$units/registry.service" >"$consul/$units/consul.service"
 
 for package in registry-agent registry-haproxy registry-as-consul; do
@@ -107,7 +108,7 @@ cp -R README.md CHANGELOG.md docs "$agent/usr/share/doc/registry-agent"
 cp -R "$home/etc" "$agent/usr/share/doc/registry-agent/examples"
 rm -r "$agent/usr/share/doc/registry-agent/examples/systemd"
 
-# $1 is the package, the rest the lines of its control file that are its own.
+# Builds the package $1. The other arguments are additional lines of its control file.
 deb() {
     package=$1 tree=$out/$1
     shift
@@ -132,27 +133,27 @@ deb() {
 }
 
 deb registry-agent "Architecture: $(dpkg --print-architecture)" 'Depends: adduser, libc6 (>= 2.17), libgcc-s1, libstdc++6' 'Suggests: registry-haproxy' \
-    'Description: service registry with the API of Consul' \
-    ' An agent on each machine checks the services there; servers agree on a' \
-    ' catalog of all of them, which is asked over HTTP and DNS. It also keeps keys' \
-    ' and values, sessions and locks. The package brings the Java runtime that it' \
-    ' needs.'
+    'Description: Consul-compatible service registry' \
+    ' An agent on each host checks the health of local services. Servers' \
+    ' replicate the service catalog, which clients query over HTTP and DNS. The' \
+    ' registry also provides a key-value store, sessions and locks. The package' \
+    ' includes a Java runtime.'
 deb registry-haproxy 'Architecture: all' 'Depends: registry-agent (>= 0.9.0~)' 'Recommends: haproxy' \
-    'Description: keeps HAProxy in step with the services of a registry' \
-    ' It writes the configuration of HAProxy from the healthy instances of your' \
-    ' services and changes the running HAProxy through its sockets, with few' \
-    ' reloads.'
+    'Description: controller that keeps HAProxy in sync with the service registry' \
+    ' Generates the HAProxy configuration from the healthy instances of your' \
+    ' services. Most changes are applied through the HAProxy Runtime API and' \
+    ' need no reload.'
 deb registry-as-consul 'Architecture: all' 'Depends: registry-agent (>= 0.9.0~)' 'Provides: consul' 'Conflicts: consul' 'Replaces: consul' \
-    'Description: registry under the name consul' \
-    ' Scripts and units that call consul go on as they are: the package brings' \
-    ' /usr/bin/consul and consul.service.'
+    'Description: consul command and service for registry' \
+    ' Provides /usr/bin/consul and consul.service, so that existing scripts and' \
+    ' systemd units work unchanged.'
 
 if command -v rpmbuild >/dev/null; then
     for package in registry-agent registry-haproxy registry-as-consul; do
         {
             (cd "$out/$package" && find . -type f -o -type l) | LC_ALL=C sort \
                 | sed -e 's,^\.,,' -e 's,^/etc/,%config(noreplace) /etc/,' -e 's,^/usr/share/doc/,%doc &,'
-            # Only what belongs to the package alone.
+            # List only the directories that no other package owns.
             (cd "$out/$package" && find usr/lib/registry* usr/share/doc/registry* -type d) 2>/dev/null | LC_ALL=C sort | sed 's,^,%dir /,'
         } >"$out/$package.files"
     done
@@ -161,7 +162,7 @@ if command -v rpmbuild >/dev/null; then
     mv "$out/$(uname -m)"/*.rpm "$out"/noarch/*.rpm "$out"
     rm -r "$out/rpmbuild" "${out:?}/$(uname -m)" "$out/noarch" "$out"/*.files
 else
-    echo "no .rpm: rpmbuild is not installed (Debian: apt install rpm)" >&2
+    echo "skipping the .rpm packages: rpmbuild is not installed (Debian: apt install rpm)" >&2
 fi
 rm -r "$agent" "$haproxy" "$consul"
 find "$out" -maxdepth 1 -name '*.deb' -o -name '*.rpm' | sort

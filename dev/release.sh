@@ -1,6 +1,6 @@
 #!/bin/sh
-# Gathers in target/release what users download, from target/dist, target/packages and the distribution with a runtime $1. Fails when a part
-# is missing. Wants jq and sha256sum.
+# Collects the release artifacts in target/release, from target/dist, target/packages and the distribution with a Java
+# runtime in $1. Fails if an artifact is missing. Requires jq and sha256sum.
 set -eu
 
 home=$1 out=target/release
@@ -17,7 +17,7 @@ rm -rf "$out"
 mkdir -p "$out"
 for package in registry-agent registry-haproxy registry-as-consul; do
     cp -p target/packages/"$package"_*.deb "$out"
-    cp -p target/packages/"$package"-[0-9]*.rpm "$out" || { echo "packages for Red Hat need rpmbuild (Debian: apt install rpm)" >&2; exit 1; }
+    cp -p target/packages/"$package"-[0-9]*.rpm "$out" || { echo "RPM packages require rpmbuild (Debian: apt install rpm)" >&2; exit 1; }
 done
 cp -p "target/dist/registry-$version.tar.gz" "target/dist/registry-$version-linux-$machine.tar.gz" LICENSE "$out"
 {
@@ -26,7 +26,7 @@ cp -p "target/dist/registry-$version.tar.gz" "target/dist/registry-$version-linu
     cat packages/EPL-2.0.md
 } >"$out/THIRD-PARTY-LICENSES"
 
-# The lists of both programs and the runtime in one.
+# Merge the SBOMs of both programs and add the Java runtime.
 java=$(sed -n 's,^JAVA_VERSION="\(.*\)",\1,p' "$home/runtime/release")
 jq -s --arg version "$version" --arg java "$java" '
     .[0] * {

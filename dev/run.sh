@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# The whole recipe on this machine: an agent, three small HTTP backends, HAProxy and its companion. Ctrl-C ends it all.
-#   dev/run.sh            starts everything (make run builds first)
-#   dev/run.sh start 2    starts backend 2 again, for a dev/run.sh that runs
-#   SITES=2               a second datacenter too, with backends 4 to 6
-#   RUN_SECONDS=20        ends by itself after so many seconds, for scripts
+# Runs a demo on this host: an agent, three HTTP backends, HAProxy and registry-haproxy. Ctrl-C stops all of them.
+#   dev/run.sh            starts the demo (make run builds first)
+#   dev/run.sh start 2    restarts backend 2 of a running demo
+#   SITES=2               adds a second datacenter with backends 4 to 6
+#   RUN_SECONDS=20        stops the demo after this many seconds, for use in scripts
 set -u
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 export PATH=$PATH:/usr/sbin:/sbin
@@ -19,7 +19,7 @@ die() {
     exit 1
 }
 
-# Whether somebody listens on TCP or UDP port $1, on whatever address.
+# Succeeds if a process listens on TCP or UDP port $1, on any address.
 taken() {
     local hex
     printf -v hex ':%04X' "$1"
@@ -31,7 +31,7 @@ taken() {
     return 1
 }
 
-# Sets the variable $1 to port $2, or to the next free one; $3 is what it is for.
+# Sets the variable $1 to the first free port from $2 upward. $3 describes the port's purpose.
 declare -A chosen=()
 port() {
     local wanted=$2 free=$2
@@ -39,20 +39,21 @@ port() {
         free=$((free + 1))
     done
     if [[ $free != "$wanted" ]]; then
-        say "port $wanted is taken: $3 gets $free"
+        say "port $wanted is in use: using port $free for $3"
     fi
     chosen[$free]=1
     printf -v "$1" %s "$free"
 }
 
-# Ends what an earlier run that was killed has left, and nothing else: its programs name our directory.
+# Stops the processes left behind by a demo that was killed. A process qualifies only if its command line contains the
+# demo's directory.
 sweep() {
     local file name pid
     for file in "$dir"/*.pid; do
         [[ -r $file ]] && read -r pid <"$file" || continue
         if [[ $pid =~ ^[0-9]+$ && -r /proc/$pid/cmdline ]] && tr '\0' '\n' <"/proc/$pid/cmdline" | grep -qF "$dir"; then
             name=${file##*/}
-            say "ending ${name%.pid} of an earlier run: pid $pid"
+            say "stopping ${name%.pid} from an earlier run: pid $pid"
             kill "$pid" 2>/dev/null
             for _ in {1..50}; do
                 [[ -d /proc/$pid ]] || break
@@ -63,14 +64,14 @@ sweep() {
     done
 }
 
-# Starts the command $2... as $1, with its output in a log.
+# Starts the command $2... in the background under the name $1, and appends its output to $1.log.
 start() {
     local name=$1
     shift
     "$@" >>"$dir/$name.log" 2>&1 </dev/null &
     pids[$name]=$!
     echo "$!" >"$dir/$name.pid"
-    # The shell shall not tell of its death: check_children does.
+    # Suppress the shell's message when the process exits. check_children reports the exit.
     disown
 }
 
@@ -94,21 +95,21 @@ get() {
     [[ $status == 200 ]]
 } 2>/dev/null
 
-# Waits until the command $3... succeeds, $2 tenths of a second at most; says what $1 it waited for in vain.
+# Waits at most $2 tenths of a second for the command $3... to succeed. On a timeout, exits with the message $1.
 await() {
     local what=$1 tenths=$2
     shift 2
     while ! "$@" >/dev/null 2>&1; do
         if ((tenths-- <= 0)); then
             tail -n 15 "$dir"/*.log >&2
-            die "$what, see the logs above, whole in $dir"
+            die "$what. The complete logs are in $dir"
         fi
         check_children
         sleep 0.1
     done
 }
 
-# Says which program has ended; only backends may.
+# Reports processes that have exited. The demo fails unless the process is a backend.
 check_children() {
     local name
     for name in "${!pids[@]}"; do
@@ -116,11 +117,11 @@ check_children() {
             if [[ $name == backend-* ]]; then
                 unset "pids[$name]"
                 rm -f "$dir/$name.pid"
-                say "$name has ended; start it again:   dev/run.sh start ${name#backend-}"
+                say "$name has exited. To restart it:   dev/run.sh start ${name#backend-}"
             else
                 unset "pids[$name]"
                 tail -n 20 "$dir/$name.log" >&2
-                die "$name has ended by itself, its last lines are above"
+                die "$name exited unexpectedly. The end of its log is shown above"
             fi
         fi
     done
@@ -132,8 +133,8 @@ stop() {
     stopping=1
     trap '' INT TERM HUP PIPE
     ((${#pids[@]} == 0)) || say "stopping"
-    # The companion first, with HAProxy; then those it looks at.
-    for name in companion agent agent-2 backend-{1..6}; do
+    # Stop registry-haproxy and HAProxy first, then the agents and backends that they depend on.
+    for name in registry-haproxy agent agent-2 backend-{1..6}; do
         [[ -n ${pids[$name]-} ]] || continue
         kill "${pids[$name]}" 2>/dev/null
         for _ in {1..100}; do
@@ -162,15 +163,15 @@ install_haproxy() {
 }
 
 if [[ ${1-} == start ]]; then
-    [[ -r $dir/run.pid ]] && kill -0 "$(<"$dir/run.pid")" 2>/dev/null || die "nothing runs: make run"
-    [[ ${2-} =~ ^[1-6]$ && -d $dir/backend-$2 ]] || die "start which backend? dev/run.sh start 1, 2 or 3"
+    [[ -r $dir/run.pid ]] && kill -0 "$(<"$dir/run.pid")" 2>/dev/null || die "the demo is not running. To start it: make run"
+    [[ ${2-} =~ ^[1-6]$ && -d $dir/backend-$2 ]] || die "unknown backend \"${2-}\": expected dev/run.sh start 1, 2 or 3"
     touch "$dir/start-$2"
-    say "backend $2 is being started"
+    say "starting backend $2"
     exit 0
 fi
 mkdir -p "$dir"
 if [[ ${1-} == haproxy ]]; then
-    # Before the first build, which takes minutes.
+    # Install HAProxy before the first build, which takes minutes, so that a failure shows early.
     install_haproxy
     exit 0
 fi
@@ -248,7 +249,7 @@ cat >"$dir/consul.d/agent.json" <<END
 END
 cat >"$dir/haproxy.yaml" <<END
 agents: ["http://127.0.0.1:$http"]
-data_dir: companion
+data_dir: registry-haproxy
 haproxy:
   config: haproxy.cfg
   socket: haproxy.sock
@@ -261,7 +262,7 @@ END
 
 trap stop EXIT
 trap 'exit 0' INT TERM HUP PIPE
-# Each program in a process group of its own: Ctrl-C is for this script, which ends them in their order.
+# Give each process its own process group. Ctrl-C then reaches only this script, which stops them in order.
 set -m
 
 for ((number = 1; number <= 3 * sites; number++)); do
@@ -271,15 +272,15 @@ start agent "$home/bin/registry" agent -server -bootstrap-expect 1 -node agent-o
     -data-dir "$dir/data" -config-dir "$dir/consul.d"
 ((sites == 1)) || start agent-2 "$home/bin/registry" agent -server -bootstrap-expect 1 -node agent-two \
     -data-dir "$dir/data-2" -config-dir "$dir/consul.d-2"
-start companion "$home/bin/registry-haproxy" run -exec -config "$dir/haproxy.yaml"
+start registry-haproxy "$home/bin/registry-haproxy" run -exec -config "$dir/haproxy.yaml"
 
 passing() { get "$http" "/v1/health/service/web-frontend?passing&dc=$1" | grep -o '"ID":"web-[1-6]"' | sort -u | wc -l | grep -qx 3; }
 in_sync() { "$home/bin/registry-haproxy" status -config "$dir/haproxy.yaml" | grep -q "127.0.0.1:${backends[6]} .* up "; }
-await "the agent does not list three healthy instances" 300 passing dc1
-await "HAProxy does not answer" 300 get "$frontend" /
+await "timed out waiting for three healthy instances" 300 passing dc1
+await "timed out waiting for HAProxy to respond" 300 get "$frontend" /
 if ((sites == 2)); then
-    await "the agent does not list three healthy instances of dc2" 300 passing dc2
-    await "HAProxy does not know the instances of dc2" 300 in_sync
+    await "timed out waiting for three healthy instances of dc2" 300 passing dc2
+    await "timed out waiting for HAProxy to add the instances of dc2" 300 in_sync
 fi
 
 registry=target/registry/bin/registry
@@ -290,25 +291,25 @@ fi
 more=
 if ((sites == 2)); then
     more="
-dc2 has the backends 4 to 6 and a web page at http://127.0.0.1:$http2/ui/. It takes over when all backends of dc1 are gone:
-  kill -9 \$(cat target/run/backend-[123].pid)   # nobody notices:   curl http://127.0.0.1:$frontend/
+dc2 has backends 4 to 6 and a web UI at http://127.0.0.1:$http2/ui/. Traffic fails over to dc2 when all backends of dc1 are down:
+  kill -9 \$(cat target/run/backend-[123].pid)   # requests still succeed: curl http://127.0.0.1:$frontend/
 "
 fi
 cat <<END
 
-  web page        http://127.0.0.1:$http/ui/
+  web UI          http://127.0.0.1:$http/ui/
   HAProxy         http://127.0.0.1:$frontend/
   HTTP API        http://127.0.0.1:$http/v1/catalog/services
   definitions     target/run/consul.d    configuration   target/run/haproxy.cfg    logs   target/run/*.log
 
 Try, in another terminal:
   curl -s http://127.0.0.1:$http/v1/catalog/service/web-frontend
-  kill -9 \$(cat target/run/backend-2.pid)       # nobody notices:   curl http://127.0.0.1:$frontend/
+  kill -9 \$(cat target/run/backend-2.pid)       # requests still succeed: curl http://127.0.0.1:$frontend/
   $registry why$address web-frontend
-and then, to have it back in service:
+To restart the backend:
   dev/run.sh start 2
 $more
-Ctrl-C ends everything.
+Press Ctrl-C to stop the demo.
 END
 
 end=$((SECONDS + ${RUN_SECONDS:-2147483}))
@@ -320,7 +321,7 @@ while ((SECONDS < end)); do
             rm -f "$dir/start-$number"
             if [[ -z ${pids[backend-$number]-} ]]; then
                 backend "$number"
-                say "backend-$number is started again: pid ${pids[backend-$number]}"
+                say "restarted backend-$number: pid ${pids[backend-$number]}"
             fi
         fi
     done

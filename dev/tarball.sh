@@ -1,11 +1,12 @@
 #!/bin/sh
-# Packs the distribution $1 as target/dist/registry-VERSION.tar.gz, for any machine with Java, and the one with a runtime $2 for machines like
-# this one. Equal sources give equal tarballs, but for the start-up caches.
+# Creates two tarballs in target/dist: a portable one from the distribution in $1, which needs an installed Java, and
+# one for this platform from the distribution with a Java runtime in $2. The tarballs are reproducible except for the
+# AOT caches.
 set -eu
 version=$(sh dev/version.sh)
 time=$(sh dev/version.sh time)
 
-# Directory, name of the tarball, more options of tar.
+# Creates a tarball. Arguments: the directory, the name of the tarball, and additional tar options.
 pack() {
     home=$1 tarball=target/dist/$2.tar.gz
     shift 2
@@ -16,6 +17,6 @@ pack() {
 
 rm -rf target/dist
 mkdir -p target/dist
-# The start-up caches fit one build of the JDK only.
+# An AOT cache works with only one JDK build, so the portable tarball has none.
 pack "$1" "registry-$version" '--exclude=*.aot*'
 pack "$2" "registry-$version-linux-$(uname -m)"

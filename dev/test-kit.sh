@@ -1,6 +1,6 @@
 #!/bin/sh
-# Installs test-kit in the local Maven repository, as one jar without dependencies: its classes, and the tarball with a runtime of `make dist`.
-# Wants JAVA_HOME.
+# Installs test-kit in the local Maven repository. The jar has no dependencies: it contains the test-kit classes and the
+# tarball with a Java runtime from `make dist`. Requires JAVA_HOME.
 set -eu
 version=$(sh dev/version.sh)
 content=target/test-kit

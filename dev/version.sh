@@ -1,6 +1,6 @@
 #!/bin/sh
-# Prints the version of packages, or with `time` the time of the sources in seconds since 1970. A snapshot is older than the release that it
-# becomes and newer than the snapshots before it.
+# Prints the package version. With the argument `time`, prints the timestamp of the sources in seconds since the epoch.
+# A snapshot version sorts after earlier snapshots and before its release.
 set -eu
 time=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date -r CHANGELOG.md +%s)}
 if [ "${1-}" = time ]; then

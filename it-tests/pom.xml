@@ -66,7 +66,7 @@
             <configuration>
               <rules>
                 <bannedDependencies>
-                  <message>it-tests knows only the public API</message>
+                  <message>it-tests may use only the public API</message>
                   <excludes>
                     <exclude>registry:registry-rpc</exclude>
                     <exclude>registry:registry-server</exclude>
@@ -85,9 +85,9 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-failsafe-plugin</artifactId>
         <configuration>
-          <!-- What they print is figures, a line each. -->
+          <!-- The tests print measurements, which belong in the build output. -->
           <redirectTestOutputToFile>false</redirectTestOutputToFile>
-          <!-- Much of their time is waiting: two classes at a time. -->
+          <!-- The tests spend much of their time waiting, so two classes run concurrently. -->
           <forkCount>2</forkCount>
           <reuseForks>true</reuseForks>
           <runOrder>alphabetical</runOrder>

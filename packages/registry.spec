@@ -1,4 +1,4 @@
-# The .rpm packages, of the trees that dev/packages.sh has laid out.
+# Builds the RPM packages from the directory trees that dev/packages.sh prepares.
 %global __os_install_post %{nil}
 %global debug_package %{nil}
 %global _build_id_links none
@@ -10,7 +10,7 @@
 Name: registry
 Version: %{package_version}
 Release: 1
-Summary: Service registry with the API of Consul
+Summary: Consul-compatible service registry
 License: Apache-2.0
 AutoReqProv: no
 
@@ -18,33 +18,33 @@ AutoReqProv: no
 Sources of registry-agent, registry-haproxy and registry-as-consul.
 
 %package -n registry-agent
-Summary: Service registry with the API of Consul
+Summary: Consul-compatible service registry
 AutoReqProv: no
 Requires: glibc >= 2.17, libstdc++, libgcc
 Requires(pre): shadow-utils
 Suggests: registry-haproxy
 %description -n registry-agent
-An agent on each machine checks the services there; servers agree on a catalog of all of them, which is asked over HTTP and DNS. It
-also keeps keys and values, sessions and locks. The package brings the Java runtime that it needs.
+An agent on each host checks the health of local services. Servers replicate the service catalog, which clients query over HTTP
+and DNS. The registry also provides a key-value store, sessions and locks. The package includes a Java runtime.
 
 %package -n registry-haproxy
-Summary: Keeps HAProxy in step with the services of a registry
+Summary: Controller that keeps HAProxy in sync with the service registry
 BuildArch: noarch
 AutoReqProv: no
 Requires: registry-agent >= 0.9.0
 Recommends: haproxy
 %description -n registry-haproxy
-It writes the configuration of HAProxy from the healthy instances of your services and changes the running HAProxy through its
-sockets, with few reloads.
+Generates the HAProxy configuration from the healthy instances of your services. Most changes are applied through the HAProxy
+Runtime API and need no reload.
 
 %package -n registry-as-consul
-Summary: registry under the name consul
+Summary: consul command and service for registry
 BuildArch: noarch
 AutoReqProv: no
 Requires: registry-agent >= 0.9.0
 Conflicts: consul
 %description -n registry-as-consul
-Scripts and units that call consul go on as they are: the package brings /usr/bin/consul and consul.service.
+Provides /usr/bin/consul and consul.service, so that existing scripts and systemd units work unchanged.
 
 %install
 for package in registry-agent registry-haproxy registry-as-consul; do
@@ -67,7 +67,7 @@ getent passwd registry >/dev/null || useradd --system --gid registry --home-dir 
 if [ $1 = 1 ]; then
     chown root:registry /etc/registry.hcl
     chmod 640 /etc/registry.hcl
-    echo "registry: set up a cluster first if it is to be one (/usr/share/doc/registry-agent/docs/getting-started/cluster.md), then: systemctl enable --now registry"
+    echo "registry: to join a cluster, configure the agent first (/usr/share/doc/registry-agent/docs/getting-started/cluster.md). To start the agent: systemctl enable --now registry"
 fi
 if [ -d /run/systemd/system ]; then
     systemctl daemon-reload || :
@@ -75,7 +75,7 @@ fi
 
 %posttrans -n registry-agent
 if [ -d /run/systemd/system ]; then
-    # Does nothing unless an older version runs.
+    # Restart the agent if an older version is running.
     /usr/lib/registry/bin/restart-service || :
 fi
 

@@ -9,7 +9,7 @@
   </parent>
 
   <artifactId>registry-agent</artifactId>
-  <description>What each node does: gossip, checks, HTTP, DNS, UI, metrics</description>
+  <description>The agent that runs on every node: gossip, health checks, HTTP API, DNS, web UI and metrics</description>
 
   <dependencies>
     <dependency>
@@ -117,7 +117,7 @@
             <configuration>
               <rules>
                 <bannedDependencies>
-                  <message>none of these come back by a transitive road</message>
+                  <message>registry-agent must not depend on these libraries, even transitively</message>
                   <excludes>
                     <exclude>io.netty</exclude>
                     <exclude>com.google.guava</exclude>

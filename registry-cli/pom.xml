@@ -9,7 +9,7 @@
   </parent>
 
   <artifactId>registry-cli</artifactId>
-  <description>The command line: starts the agent, and asks one</description>
+  <description>The registry command, which starts an agent or calls an agent's API</description>
 
   <dependencies>
     <dependency>
@@ -49,7 +49,7 @@
   </dependencies>
 
   <build>
-    <!-- No version in the name: the launcher asks for it. -->
+    <!-- The launcher expects a jar name without a version. -->
     <finalName>${project.artifactId}</finalName>
     <plugins>
       <plugin>
@@ -58,7 +58,7 @@
         <configuration>
           <archive>
             <manifest>
-              <!-- java -cp NAME.jar finds its neighbours, always in the same order: the AOT cache depends on it. -->
+              <!-- The manifest lists the dependencies in a fixed order, which the AOT cache requires. -->
               <addClasspath>true</addClasspath>
             </manifest>
           </archive>

@@ -9,7 +9,7 @@
   </parent>
 
   <artifactId>registry-haproxy</artifactId>
-  <description>Companion process beside HAProxy: watches services, renders its configuration, drives it</description>
+  <description>The controller that keeps HAProxy in sync with the service catalog</description>
 
   <dependencies>
     <dependency>
@@ -45,7 +45,7 @@
   </dependencies>
 
   <build>
-    <!-- No version in the name: the launcher asks for it. -->
+    <!-- The launcher expects a jar name without a version. -->
     <finalName>${project.artifactId}</finalName>
     <plugins>
       <plugin>
@@ -54,7 +54,7 @@
         <configuration>
           <archive>
             <manifest>
-              <!-- java -cp NAME.jar finds its neighbours, always in the same order: the AOT cache depends on it. -->
+              <!-- The manifest lists the dependencies in a fixed order, which the AOT cache requires. -->
               <addClasspath>true</addClasspath>
             </manifest>
           </archive>

@@ -9,7 +9,7 @@
   </parent>
 
   <artifactId>registry-rpc</artifactId>
-  <description>What client agents and servers share: RPC transport, encryption, requests, retries, ACL rules and filters</description>
+  <description>Code shared by client agents and servers: RPC transport, encryption, requests, retries, ACL rules and filters</description>
 
   <dependencies>
     <dependency>

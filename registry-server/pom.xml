@@ -9,7 +9,7 @@
   </parent>
 
   <artifactId>registry-server</artifactId>
-  <description>What is replicated: links, Raft, state, RPC endpoints and the leader's duties</description>
+  <description>The server: Raft, the replicated state, RPC endpoints and leader tasks</description>
 
   <properties>
     <surefire.runOrder>reversealphabetical</surefire.runOrder>
@@ -83,7 +83,7 @@
             <configuration>
               <rules>
                 <bannedDependencies>
-                  <message>registry-server knows no gossip, no HTTP server and none of the Raft engine's own transport</message>
+                  <message>registry-server must not depend on gossip, an HTTP server or JRaft's own transport</message>
                   <excludes>
                     <exclude>org.jgroups</exclude>
                     <exclude>io.javalin</exclude>

@@ -9,10 +9,10 @@
   </parent>
 
   <artifactId>test-kit</artifactId>
-  <description>A cluster for the tests of Java programs</description>
+  <description>A library that starts a cluster for the tests of Java applications</description>
 
   <properties>
-    <!-- That of the tests that use it; the agents bring their own. -->
+    <!-- The oldest Java version of the tests that use this library. The agents run on the bundled runtime. -->
     <maven.compiler.release>17</maven.compiler.release>
   </properties>
 
@@ -26,7 +26,7 @@
 
   <build>
     <plugins>
-      <!-- Its tests need the packaged program. -->
+      <!-- The tests need the packaged distribution, so Failsafe runs them. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>

@@ -4,13 +4,13 @@
   <groupId>registry</groupId>
   <artifactId>interop-spring</artifactId>
   <version>1</version>
-  <description>A Spring Boot application that Spring Cloud Consul registers and configures. No part of the build: see dev/interop.sh.</description>
+  <description>A Spring Boot application that Spring Cloud Consul registers and configures. Not part of the main build; see dev/interop.sh.</description>
 
   <properties>
     <maven.compiler.release>21</maven.compiler.release>
     <maven.compiler.parameters>true</maven.compiler.parameters>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <!-- 4.3 goes with Boot 3.5 and speaks through consul-api; 5.0 goes with Boot 4.0 and has a client of its own. -->
+    <!-- Spring Cloud Consul 4.3 requires Boot 3.5 and uses consul-api. Version 5.0 requires Boot 4.0 and has its own client. -->
     <spring-cloud-consul.version>5.0.0</spring-cloud-consul.version>
     <spring-boot.version>4.0.7</spring-boot.version>
   </properties>

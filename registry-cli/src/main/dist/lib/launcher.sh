@@ -1,8 +1,9 @@
-# What the commands in bin share: sourced with $home set. Shell builtins wherever they do, for a quick start.
+# Functions shared by the launchers in bin, which set $home and then source this file. The functions use shell builtins
+# where possible, to keep startup fast.
 
 jvm_flags=
 
-# Reads what we need of the JDK in $1 from its release file into $jdk_major and $jdk_build; fails if there is none.
+# Sets $jdk_major and $jdk_build from the release file of the JDK in $1. Fails if $1 is not a JDK.
 read_release() {
     jdk_major=0 jdk_build=
     [ -x "$1/bin/java" ] && [ -r "$1/release" ] || return 1
@@ -10,7 +11,7 @@ read_release() {
         case $name in
             IMPLEMENTOR | JAVA_RUNTIME_VERSION) jdk_build="$jdk_build $name=$value" ;;
             JAVA_VERSION)
-                # The rest is long, and the shell reads it byte by byte.
+                # Stop here: the rest of the file is long, and the shell reads it one byte at a time.
                 jdk_major=${value%%[!0-9]*}
                 return
                 ;;
@@ -18,8 +19,8 @@ read_release() {
     done <"$1/release"
 }
 
-# Sets $java to REGISTRY_JAVA, or to the runtime that a package brings, or to the first Java 25 or newer of JAVA_HOME, PATH and
-# /usr/lib/jvm; or ends with a message.
+# Sets $java to REGISTRY_JAVA, the bundled runtime, or the first Java 25 or later in JAVA_HOME, PATH and /usr/lib/jvm,
+# in that order. Exits with an error if there is none.
 find_java() {
     if [ -n "${REGISTRY_JAVA-}" ]; then
         if [ -d "$REGISTRY_JAVA" ]; then
@@ -57,7 +58,7 @@ find_java() {
     exit 1
 }
 
-# Uses the cache of loaded classes $1 if it was made with this very JDK; any other would only be refused.
+# Selects the AOT cache $1 if it was created with this JDK build. The JVM would reject any other cache.
 use_cache() {
     [ -r "$1" ] && [ -r "$1.jdk" ] && IFS= read -r made_by <"$1.jdk" || return 0
     if [ "$made_by" = "$jdk_build" ]; then
@@ -65,7 +66,8 @@ use_cache() {
     fi
 }
 
-# Gives Java $2 as the variable $1, or hides it from Java. Programs that Java starts get the host's (HostEnvironment).
+# Sets the environment variable $1 to $2 for the JVM, or unsets it if $2 is missing. The original value is saved, and
+# HostEnvironment restores it for child processes.
 for_java() {
     eval "export REGISTRY_HOST_$1=\${$1-}"
     if [ $# = 2 ]; then
@@ -75,15 +77,15 @@ for_java() {
     fi
 }
 
-# Sets the largest heap to $1; the rest are further flags without blanks.
+# Sets the maximum heap size to $1. The other arguments are JVM flags, which must not contain spaces.
 set_heap() {
     jvm_flags="-Xmx$1"
     shift
     jvm_flags="$jvm_flags $*"
 }
 
-# Runs a program as its child, with the signals that come here, until that has ended. The first process of a container gets the orphans
-# of all others: a shell that waits collects them, Java would leave them there.
+# Runs a command as a child process, forwards signals to it, and exits with its status. PID 1 of a container inherits
+# orphaned processes. A waiting shell reaps them, whereas the JVM would leave zombies.
 run_as_child() {
     "$@" <&0 &
     child=$!
@@ -98,31 +100,32 @@ run_as_child() {
     done
 }
 
-# Becomes the main class $1 of the jar $2, with the remaining arguments.
+# Replaces the shell with a JVM that runs the main class $1 from the jar $2 with the remaining arguments.
 exec_java() {
     main=$1 jar=$2
     shift 2
     set -f
-    # One arena of malloc instead of one per core and thread; text is UTF-8 whatever the locale.
+    # Use one malloc arena to save memory, and use UTF-8 regardless of the locale.
     for_java MALLOC_ARENA_MAX "${MALLOC_ARENA_MAX:-1}"
     case ${LC_ALL:-${LC_CTYPE:-${LANG-}}} in
         *[Uu][Tt][Ff]8 | *[Uu][Tt][Ff]-8) ;;
         *) for_java LC_ALL C.UTF-8 ;;
     esac
-    # What hosts set for their applications: a port that is taken, a heap of 4 GB, a line on standard error.
+    # Ignore JVM options that are set for other applications on the host, such as a debug port or a 4 GB heap.
     for_java JAVA_TOOL_OPTIONS
     for_java JDK_JAVA_OPTIONS
     for_java _JAVA_OPTIONS
-    # The JVM raises the number of open files to the hard limit. Programs that it starts get this one, unless both are the same.
+    # The JVM raises its open file limit to the hard limit. Remember the original soft limit for child processes.
     files=$(ulimit -Sn)
     [ "$files" != "$(ulimit -Hn)" ] || files=
-    # No file in /tmp/hsperfdata, and no thread that samples for it 20 times a second: a process at rest sleeps. jcmd still works.
-    # The cache fits only as long as the collector and class path stay as they were in its making (dev/aot.sh). Compact object
-    # headers would save a tenth of the heap, but want each of 8,000 classes to begin at a kilobyte of its own: 3 MB more.
-    # Nor is what was hot when the cache was made compiled at once, which takes longer than a command.
-    # The cache is mapped where it was made for, so that most of it stays clean and shared with other processes.
-    # Jetty would start the JVM's management to learn how many references fit into a cache line. Jackson's date format, which
-    # nothing here uses, would load the data of a thousand locales: together 3 MB and 0.2 s of CPU.
+    # Reasons for the JVM options:
+    # - UsePerfData is off to avoid /tmp/hsperfdata and a thread that wakes up 20 times per second. jcmd still works.
+    # - The collector and the class path must match those of the AOT training run (dev/aot.sh).
+    # - Compact object headers are off. They would save a tenth of the heap, but aligning 8,000 classes costs 3 MB more.
+    # - AOTReplayTraining is off, because compiling the training run's hot methods takes longer than most commands run.
+    # - ArchiveRelocationMode=0 maps the AOT cache at its preferred address, so that its pages stay clean and shared.
+    # - referencesPerCacheLine keeps Jetty from starting JMX, and the FALLBACK locale provider keeps Jackson from
+    #    loading locale data. Together they save 3 MB and 0.2 s of CPU time.
     run=exec
     [ $$ != 1 ] || run=run_as_child
     $run "$java" -XX:+UseSerialGC -Xms16m -XX:MaxNewSize=24m \

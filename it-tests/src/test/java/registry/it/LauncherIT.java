@@ -165,7 +165,7 @@ class LauncherIT {
     void unknownCompilerIsRefused() throws Exception {
         Ended ended = run(HOME, Map.of("REGISTRY_COMPILER", "c3"), "agent");
         assertThat(ended.code()).isOne();
-        assertThat(ended.err()).contains("REGISTRY_COMPILER=\"c3\" is neither c1 nor c2");
+        assertThat(ended.err()).contains("invalid REGISTRY_COMPILER \"c3\": expected c1 or c2");
     }
 
     @Test

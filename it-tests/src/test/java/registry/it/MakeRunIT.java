@@ -53,7 +53,7 @@ final class MakeRunIT {
             assertThat(awaitPort(run, output, API)).isNotEqualTo(8500);
             assertThat(Files.readString(output))
                     .as("holds the port: %s", holder.isBound())
-                    .contains("port 8500 is taken");
+                    .contains("port 8500 is in use");
         }
         List<ProcessHandle> children = run.descendants().toList();
         assertThat(children)
@@ -64,7 +64,7 @@ final class MakeRunIT {
             long killed = System.nanoTime();
             ProcessHandle.of(pid("backend-2")).orElseThrow().destroyForcibly();
             await().atMost(60, SECONDS)
-                    .until(() -> Files.readString(output).contains("backend-2 has ended"));
+                    .until(() -> Files.readString(output).contains("backend-2 has exited"));
             await().pollDelay(1, SECONDS).until(() -> true);
             assertThat(load.hasSeen("Hello from backend 2\n", killed + 1_000_000_000L))
                     .as("dead after a second")
@@ -143,7 +143,8 @@ final class MakeRunIT {
         await().atMost(60, SECONDS)
                 .failFast(() -> !run.isAlive())
                 .untilAsserted(() ->
-                        assertThat(Files.readString(output)).contains("Ctrl-C ends everything"));
+                        assertThat(Files.readString(output))
+                                .contains("Press Ctrl-C to stop the demo"));
         try {
             Matcher matcher = pattern.matcher(Files.readString(output));
             assertThat(matcher.find()).isTrue();
@@ -158,6 +159,6 @@ final class MakeRunIT {
     }
 
     private static String logs() throws IOException {
-        return Files.readString(RUN.resolve("companion.log"));
+        return Files.readString(RUN.resolve("registry-haproxy.log"));
     }
 }

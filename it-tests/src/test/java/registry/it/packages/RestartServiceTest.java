@@ -90,7 +90,7 @@ class RestartServiceTest {
         assertThat(run(status, prints(STATE.formatted(1))).all())
                 .isEqualTo("restart registry.service\n");
         assertThat(run(status, prints(STATE.formatted(0))).all())
-                .contains("the old version runs on")
+                .contains("the old version is still running")
                 .contains("systemctl restart registry")
                 .doesNotContain("restart registry.service");
     }
@@ -98,7 +98,9 @@ class RestartServiceTest {
     @Test
     void aProgramThatCantRunReplacesNone() throws Exception {
         assertThat(run("3 servers, 8 services", "echo 'no Java 25' >&2; exit 1").all())
-                .contains("the old version runs on", "the new one can't run: no Java 25")
+                .contains(
+                        "the old version is still running",
+                        "the new version failed to run: no Java 25")
                 .doesNotContain("restart");
     }
 
