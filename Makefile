@@ -7,7 +7,7 @@
 #   AOT=no              skip the AOT caches, which saves 15 seconds (build, it)
 #   DOCKER=podman       the container engine (images, images-test)
 
-ifneq ($(filter-out help clean,$(or $(MAKECMDGOALS),help)),)
+ifneq ($(filter-out help clean docs docs-serve,$(or $(MAKECMDGOALS),help)),)
 export JAVA_HOME := $(shell sh dev/find-jdk.sh)
 ifeq ($(JAVA_HOME),)
 $(error no usable JDK was found; see the message above)
@@ -40,7 +40,7 @@ MODULES := api-spec registry-common registry-rpc registry-server consul-data reg
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/dist.sh dev/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test test-programs check unit it reference fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test images images-test release clean
+.PHONY: help build run test test-programs check unit it reference docs docs-serve fmt interop bench bench-haproxy soak fuzz dist install-test-kit packages packages-test images images-test release clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 25
@@ -104,6 +104,18 @@ interop: build ## test unmodified third-party clients against an agent
 
 reference: build ## regenerate docs/reference from the help texts, schemas and metric tables
 	@$(MVN) -pl it-tests -am verify -DskipUnitTests $(NO_UNIT_TESTS) -Dit.test=ReferenceIT -Dregistry.updateReference=true
+
+docs: website/node_modules ## build the documentation site into target/docs
+	@npm --prefix website run --silent build
+
+docs-serve: website/node_modules ## serve the documentation site and reload it after each change
+	@npm --prefix website run --silent dev
+
+website/node_modules: website/package-lock.json
+	@node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' 2>/dev/null && command -v npm >/dev/null || { \
+		echo "The documentation site needs Node.js 20 or newer and npm. On Debian 13: sudo apt-get install nodejs npm" >&2; exit 1; }
+	@npm --prefix website ci --ignore-scripts --no-audit --no-fund
+	@touch $@
 
 fmt: ## format the Java sources
 	@$(MVN) $(ONLY) spotless:apply
