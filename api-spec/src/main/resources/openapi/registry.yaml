@@ -898,7 +898,7 @@ paths:
       description: |-
         Reports whether the agent is ready, for readiness probes. A server is ready when it knows the leader, is a voter,
         and has caught up with the Raft log within the last three seconds. A client agent is ready when it reaches a
-        server that knows the leader. No token is required. Consul does not have this endpoint.
+        server that knows the leader. No token is required. Not in Consul.
       responses:
         '200':
           description: The agent is ready.

@@ -1,0 +1,179 @@
+package registry.it.docs;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Checks the links, examples and type names in the Markdown files. */
+final class DocumentationTest {
+    /** A capitalized name in backticks, optionally followed by a member. */
+    private static final Pattern TYPE_NAMED = Pattern.compile("`([A-Z][a-z]+[A-Za-z0-9]*)[`.]");
+
+    /** Names that match {@link #TYPE_NAMED} but are not Java types of this project. */
+    private static final Set<String> OTHER_NAMES =
+            Set.of(
+                    "Behavior",
+                    "Comparator",
+                    "LockIndex",
+                    "Map",
+                    "ModifyIndex",
+                    "OnlyPassing",
+                    "ParallelGC",
+                    "Tier4InvocationThreshold");
+
+    private static final Pattern QUALIFIED_TYPE = Pattern.compile("`((?:[a-z]+\\.)+[A-Z]\\w*)");
+    private static final Pattern TYPE_DECLARATION =
+            Pattern.compile("\\b(?:class|record|enum|interface) ([A-Z]\\w*)");
+    private static final Pattern EXPLICIT_ANCHOR = Pattern.compile("<a id=\"([^\"]+)\"");
+    private static final String CODE_BLOCK = "(?ms)^ *```.*?^ *```$";
+
+    private static final Pattern LINK =
+            Pattern.compile("\\]\\((?!\\w+:|[./]+releases/latest)([^)#\\s]*)(?:#([^)\\s]*))?\\)");
+
+    /** The pages whose commands QuickStartIT, MigrationIT and dev/packages-test.sh run. */
+    private static final List<String> PAGES_WITH_OWN_TEST =
+            List.of(
+                    "getting-started/quick-start.md",
+                    "getting-started/install.md",
+                    "getting-started/cluster.md",
+                    "guides/upgrade.md",
+                    "guides/migrate-from-consul.md");
+
+    @ParameterizedTest
+    @CsvSource({
+        "internals/testing.md, src/test/java/registry/it/cluster/ExampleIT.java",
+        "guides/testing.md, ../test-kit/src/test/java/orders/OrdersTest.java"
+    })
+    void javaExampleMatchesTheTestThatRunsIt(String page, Path source) throws Exception {
+        String example = Files.readString(source);
+        assertThat(Files.readString(Path.of("../docs", page)))
+                .contains("```java\n" + example.substring(example.indexOf("import")) + "```\n");
+    }
+
+    @Test
+    void relativeLinksPointToExistingFilesAndAnchors() throws Exception {
+        List<String> dead = new ArrayList<>();
+        for (Path page : pages()) {
+            for (Matcher link = LINK.matcher(withoutCode(page)); link.find(); ) {
+                Path target =
+                        link.group(1).isEmpty()
+                                ? page
+                                : page.resolveSibling(link.group(1)).normalize();
+                String heading = link.group(2);
+                if (!Files.exists(target)
+                        || (heading != null && !anchors(target).contains(heading))) {
+                    dead.add(page + ": " + link.group());
+                }
+            }
+        }
+        assertThat(dead).isEmpty();
+    }
+
+    /**
+     * {@code sh run} is run by DocumentedCommandsIT; the pages on installation and migration have
+     * their own.
+     */
+    @Test
+    void eachShellBlockIsMarkedAsRunOrExample() throws Exception {
+        List<String> unmarked = new ArrayList<>();
+        for (Path page : pages()) {
+            if (PAGES_WITH_OWN_TEST.stream().noneMatch(page::endsWith)) {
+                Files.readString(page)
+                        .lines()
+                        .filter(line ->
+                                line.strip().matches("```(sh|bash|console)( (?!run$|example$).*)?"))
+                        .forEach(line -> unmarked.add(page + ": " + line));
+            }
+        }
+        assertThat(unmarked).isEmpty();
+    }
+
+    private static String withoutCode(Path page) throws IOException {
+        return Files.readString(page).replaceAll(CODE_BLOCK, "").replaceAll("`[^`\\n]*`", "");
+    }
+
+    private static List<Path> pages() throws IOException {
+        try (var root = Files.list(Path.of(".."));
+                var docs = Files.walk(Path.of("../docs"))) {
+            return Stream.concat(root, docs)
+                    .filter(file -> file.toString().endsWith(".md"))
+                    .toList();
+        }
+    }
+
+    /** Returns the explicit anchors of a page and those that GitHub derives from its headings. */
+    private static Set<String> anchors(Path page) throws IOException {
+        String text = Files.readString(page).replaceAll(CODE_BLOCK, "");
+        Set<String> anchors = new HashSet<>();
+        EXPLICIT_ANCHOR.matcher(text).results().forEach(anchor -> anchors.add(anchor.group(1)));
+        text.lines()
+                .filter(line -> line.matches("#+ .*"))
+                .map(line -> Markdown.anchor(line.replaceFirst("#+ ", "")))
+                .forEach(anchors::add);
+        return anchors;
+    }
+
+    @Test
+    void internalsNameOnlyTypesThatExist() throws Exception {
+        Set<String> known = new HashSet<>(OTHER_NAMES);
+        for (Path source : javaSources()) {
+            TYPE_DECLARATION
+                    .matcher(Files.readString(source))
+                    .results()
+                    .forEach(type -> known.add(type.group(1)));
+        }
+        List<String> unknown = new ArrayList<>();
+        for (Path page : pages()) {
+            // The worked example and the ADRs also name hypothetical and third-party types.
+            if (page.getParent().endsWith("internals") && !page.endsWith("adding-a-feature.md")) {
+                TYPE_NAMED
+                        .matcher(Files.readString(page))
+                        .results()
+                        .filter(type -> !known.contains(type.group(1)))
+                        .forEach(type -> unknown.add(page + ": " + type.group(1)));
+            }
+        }
+        assertThat(unknown).isEmpty();
+    }
+
+    @Test
+    void codeMapNamesOnlyClassesThatExistInTheirPackage() throws Exception {
+        List<Path> sources = javaSources();
+        List<String> files =
+                QUALIFIED_TYPE
+                        .matcher(Files.readString(Path.of("../docs/internals/where.md")))
+                        .results()
+                        .map(type -> "registry/" + type.group(1).replace('.', '/') + ".java")
+                        .toList();
+        assertThat(files).hasSizeGreaterThan(50);
+        assertThat(files)
+                .filteredOn(file -> sources.stream().noneMatch(source -> source.endsWith(file)))
+                .isEmpty();
+    }
+
+    private static List<Path> javaSources() throws IOException {
+        List<Path> sources = new ArrayList<>();
+        try (var modules =
+                Files.newDirectoryStream(
+                        Path.of(".."), module -> Files.exists(module.resolve("pom.xml")))) {
+            for (Path module : modules) {
+                try (var files = Files.walk(module.resolve("src"))) {
+                    files.filter(file -> file.toString().endsWith(".java")).forEach(sources::add);
+                }
+            }
+        }
+        return sources;
+    }
+}
