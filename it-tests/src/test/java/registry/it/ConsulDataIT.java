@@ -126,7 +126,7 @@ final class ConsulDataIT {
         try (AgentProcess agent = AgentProcess.agent().dataDir(data).prepare()) {
             assertThat(Launcher.exitOf(agent.spawn(), PATIENCE)).isEqualTo(1);
             assertThat(agent.log())
-                    .contains("can't be taken over")
+                    .contains("failed to import Consul state")
                     .contains("no BoltDB file, or damaged")
                     .contains("to start without it, move");
         }

@@ -170,7 +170,7 @@ final class DamagedDatabaseIT {
                     .isEqualTo("critical");
             if (damage != Damage.MANIFEST_CUT) {
                 // A part of the manifest may be all that is needed.
-                assertThat(victim.agent().log()).contains("a new database has taken the place");
+                assertThat(victim.agent().log()).contains("replaced damaged database");
                 assertThat(text(victim, "/v1/agent/checks")).contains("database was repaired");
             }
         }

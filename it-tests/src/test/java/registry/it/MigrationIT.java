@@ -71,7 +71,8 @@ final class MigrationIT {
                 run++;
             }
             assertThat(run).isGreaterThan(15);
-            assertThat(agent.log()).contains("taken over from Consul: services=1 checks=1");
+            assertThat(agent.log())
+                    .contains("imported registrations from Consul: services=1 checks=1");
         }
     }
 

@@ -56,9 +56,10 @@ import registry.server.Server;
 import registry.server.snapshot.SnapshotEndpoint;
 
 /**
- * The agent of one node. The constructor opens its parts in the order in which they need each
- * other, {@link #start} lets them work, {@link #leaveCluster} ends a node's part in its cluster,
- * and {@link #close} closes the parts in the opposite order.
+ * The agent process of one node, which owns all components.
+ *
+ * <p>The constructor creates the components in dependency order, {@link #start} starts them, {@link
+ * #leaveCluster} performs a graceful leave, and {@link #close} closes them in reverse order.
  */
 public final class Agent implements AgentControl, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Agent.class);
@@ -76,7 +77,10 @@ public final class Agent implements AgentControl, AutoCloseable {
     private final CertificateExpiryReporter certificates;
     private final DnsServer dns;
 
-    /** Null when the HTTP API is off, as is {@code watches}. */
+    /**
+     * The address of this agent's HTTP API. Null if the API is disabled, in which case {@code
+     * watches} is also null.
+     */
     private final @Nullable LocalApiAddress api;
 
     private final @Nullable WatchRunner watches;
@@ -84,12 +88,12 @@ public final class Agent implements AgentControl, AutoCloseable {
     private final ConfigReloader reload;
 
     /**
-     * Runs an agent until a signal or the API ends it.
+     * Runs an agent and blocks until it shuts down.
      *
-     * @return the exit code: 0 after a graceful leave or a signal, else 1. After a signal Consul's
-     *     is 1, which makes a stopped unit or container a failed one
-     * @throws ConfigException when it can't start so: configuration, data directory or a port; the
-     *     message is for the user
+     * @return the exit code: 0 after a graceful leave or a signal, otherwise 1. Consul returns 1
+     *     after a signal, which makes a stopped systemd unit or container appear to have failed.
+     * @throws ConfigException if the agent cannot start because of its configuration, its data
+     *     directory or a port. The message is intended for the user.
      */
     public static int run(ConfigSources sources) {
         var signals = new Signals();
@@ -116,13 +120,13 @@ public final class Agent implements AgentControl, AutoCloseable {
             if (gracefully) {
                 agent.leaveCluster();
             }
-            // SIGTERM also makes a client agent leave, but an ordinary restart must keep its
-            // cluster.
+            // SIGTERM also makes a client agent leave, but an ordinary restart must keep the
+            // stored cluster ID.
             if (gracefully && !shutdown.isBySignal()) {
                 agent.cluster.forgetCluster();
             }
             shutdown.completeLeaveRequests();
-            log.info("stopping: graceful={}", gracefully);
+            log.info("stopping agent: graceful={}", gracefully);
             return gracefully || shutdown.isBySignal() ? 0 : 1;
         } catch (IOException | UncheckedIOException e) {
             throw new ConfigException("Error starting agent: " + DurableFiles.explain(e));
@@ -187,7 +191,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         }
     }
 
-    /** Answers other nodes first, then lets this node's services and checks begin. */
+    /** Starts the cluster components and the listeners, and then the local services and checks. */
     private void start() throws IOException {
         cluster.start();
         SecurityReport.log(config, data.keyring);
@@ -198,13 +202,13 @@ public final class Agent implements AgentControl, AutoCloseable {
         if (config.telemetry().targets().any()) {
             closer.own(new StatsdReporter(metrics, config.telemetry()));
         }
-        status.starting("looking for the other servers");
+        status.starting("discovering cluster members");
         cluster.membership.awaitOpened();
         status.starting("loading services and checks");
         local.load(config.definitions());
         reload.watch(config);
         cluster.membership.onFatal(why -> {
-            log.error("leaving the cluster: {}", why);
+            log.error("shutting down after fatal gossip error: reason=\"{}\"", why);
             shutdown.request(false);
         });
         if (snapshots != null) {
@@ -212,7 +216,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         }
         if (configWatcher != null) {
             closer.own(configWatcher)
-                    .start(() -> reloadBecause("files of the configuration have changed"));
+                    .start(() -> reloadBecause("configuration files changed, reloading"));
         }
         if (config.node().dataDir() != null) {
             ConnectivityCheck connectivity = cluster.membership.connectivity();
@@ -227,29 +231,29 @@ public final class Agent implements AgentControl, AutoCloseable {
                                                     MembershipView.WARNING, found)));
             connectivity.onChange(monitor::checkNow);
         }
-        // Nothing above may follow the announcement: an agent that fails during startup must not
-        // look like a restarted one to the other members.
+        // Announce this agent only after all steps that can fail. Other members must not mistake
+        // an agent that fails during startup for one that has restarted.
         cluster.membership.announce();
         local.startSync();
         log.info(
                 "agent started: node={} data_dir={}",
                 config.node().name(),
                 config.node().dataDir());
-        log.info("Consul agent running!"); // Testcontainers' modules wait for this line.
+        log.info("Consul agent running!"); // Testcontainers modules wait for this line.
         if (config.ui().enabled() && api != null) {
-            log.info("web page: {}/ui/", api.address());
+            log.info("web UI available: url={}/ui/", api.address());
         }
         status.ready(api == null ? null : api.client(), this::describe);
         HeapTrimmer.start();
     }
 
     /**
-     * A server first hands over its duties. This node stops registering its services before the
-     * others learn that it leaves.
+     * Leaves the cluster gracefully. A server first transfers leadership. Anti-entropy stops before
+     * the leave is gossiped, so that it cannot register the node again.
      */
     private void leaveCluster() {
         if (watches != null) {
-            // Their handlers are not to be called for this node's own departure.
+            // Do not invoke watch handlers for this node's own departure.
             watches.close();
         }
         Server server = cluster.server;
@@ -273,7 +277,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         closer.close();
     }
 
-    /** The servers, asked with a token of this agent's own. */
+    /** Returns a client that sends requests with one of this agent's ACL tokens. */
     private ServerClient withToken(ServerClient serverClient, AgentTokenType use) {
         return new AgentTokenClient(serverClient, () -> data.tokens.secret(use));
     }
@@ -301,7 +305,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                         InstantSource.system()));
     }
 
-    /** The gauges of parts that are made after the metrics. */
+    /** Reads the gauges of the components that are created after {@link #metrics}. */
     private void readGauges(Metrics.Gauges.Sink sink) {
         new ClusterGauges(cluster.membership, this::stats, config.node().datacenter()).read(sink);
         certificates.read(sink);
@@ -335,7 +339,10 @@ public final class Agent implements AgentControl, AutoCloseable {
         }
     }
 
-    /** Reloads without anybody who waits for the result. */
+    /**
+     * Logs the reason and reloads the configuration. A failure is logged because there is no caller
+     * to report it to.
+     */
     private void reloadBecause(String reason) {
         log.info(reason);
         try {

@@ -15,7 +15,7 @@ import registry.common.os.HeapMonitor;
 import registry.rpc.membership.MembershipView;
 import registry.server.Server;
 
-/** The figures of {@code registry info}, in Consul's sections. */
+/** The statistics that {@code registry info} prints, grouped into Consul's sections. */
 final class AgentStats {
     private AgentStats() {}
 
@@ -41,7 +41,7 @@ final class AgentStats {
         return sections;
     }
 
-    /** Names, each followed by its value. */
+    /** Builds a section from alternating keys and values. */
     private static SortedMap<String, String> section(Object... figures) {
         SortedMap<String, String> section = new TreeMap<>();
         for (int at = 0; at < figures.length; at += 2) {

@@ -6,7 +6,7 @@ import registry.agent.config.AgentConfig.Ports;
 import registry.api.Node;
 import registry.api.compat.ConsulVersion;
 
-/** What the agent prints before its log begins, in Consul's form. */
+/** The startup banner, which is printed in Consul's format before the log output. */
 final class Banner {
     private Banner() {}
 

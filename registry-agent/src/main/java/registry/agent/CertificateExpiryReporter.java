@@ -17,14 +17,17 @@ import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.TransportTls;
 
 /**
- * The certificates that the ports of this agent use. When the first of them ends is a metric, and
- * told to the other agents.
+ * The reporter of the earliest expiry of this agent's TLS certificates and CA certificates, both as
+ * metrics and as member metadata.
  *
- * @param tls of the servers' port; null when it is not used
+ * @param tls the TLS settings of the server RPC port, or null if it does not use TLS
  */
 record CertificateExpiryReporter(@Nullable TransportTls tls, HttpApi http)
         implements Metrics.Gauges {
-    /** Those that end first, by the fact that tells of them. */
+    /**
+     * Returns the leaf certificate and the CA certificate that expire first, by member metadata
+     * key.
+     */
     private Map<String, X509Certificate> firstToEnd() {
         var first = new TreeMap<String, X509Certificate>();
         Stream.of(tls == null ? null : tls.inUse(), http.certificates())

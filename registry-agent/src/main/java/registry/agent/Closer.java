@@ -5,7 +5,10 @@ import java.util.Deque;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What an agent has opened. It is closed in the opposite order, whatever goes wrong. */
+/**
+ * A stack of resources that are closed in reverse order of registration. A failure to close one is
+ * logged and does not affect the others. Not thread-safe.
+ */
 final class Closer implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Closer.class);
 
@@ -16,14 +19,14 @@ final class Closer implements AutoCloseable {
         return part;
     }
 
-    /** Closes a part before its turn. */
+    /** Closes one resource immediately and removes it from the stack. */
     void close(AutoCloseable part) {
         opened.remove(part);
         try {
             part.close();
         } catch (Exception e) {
             log.warn(
-                    "not closed cleanly: part={} error={}",
+                    "failed to close component: component={} error={}",
                     part.getClass().getSimpleName(),
                     e.getMessage());
         }

@@ -41,29 +41,32 @@ import registry.server.raft.RaftStorage;
 import registry.server.rpc.LeaderForwarder;
 
 /**
- * How this agent belongs to its cluster: by gossip, and by a server of its own or calls to the
- * others'.
+ * The components that connect this agent to its cluster: gossip, the RPC client and, on a server,
+ * Raft and the RPC listener.
  */
 final class ClusterComponents {
     private final AgentConfig config;
     final GossipMembership membership;
     final MemberMetadataPublisher members;
 
-    /** Null on a client agent. */
+    /** The local server, or null on a client agent. */
     final @Nullable Server server;
 
-    /** Null where none are configured. */
+    /** The directory of remote datacenters, or null on a client agent or if none is configured. */
     private final @Nullable WanDirectory datacenters;
 
     private final RetryingServerClient router;
 
-    /** Null on a server, whose cluster ID is part of its Raft state. */
+    /**
+     * The cluster that a client agent is bound to. Null on a server, whose cluster ID is part of
+     * its Raft state.
+     */
     private final @Nullable ClusterBinding binding;
 
     /**
-     * Joins the cluster, and on a server opens the port on which other nodes call it.
+     * Joins the gossip pool and, on a server, starts Raft and opens the RPC port.
      *
-     * @param tls to other nodes; null for none
+     * @param tls the TLS settings for connections between nodes, or null to disable TLS
      */
     ClusterComponents(
             AgentConfig config,
@@ -117,12 +120,16 @@ final class ClusterComponents {
     }
 
     /**
-     * @throws ApiException when whoever answers at a listed address would get it, and all rights
+     * Returns the ACL replication token.
+     *
+     * @throws ApiException if remote servers are not authenticated, because any host at a
+     *     configured address would then receive this privileged token
      */
     private String replicationToken(NodeStorage data) {
         if (!config.rpcTls().verifyOutgoing() && !data.keyring.isStrict()) {
             throw ApiException.refused(
-                    "acl.tokens.replication is sent only with encrypt or verify_outgoing");
+                    "cannot send acl.tokens.replication over an unauthenticated connection;"
+                            + " set encrypt or verify_outgoing");
         }
         return data.tokens.secret(AgentTokenType.REPLICATION);
     }
@@ -157,7 +164,7 @@ final class ClusterComponents {
     }
 
     private static void halt(String why) {
-        System.err.println("==> this server stops at once: " + why);
+        System.err.println("==> fatal error, stopping server immediately: " + why);
         AsyncLogStream.awaitWritten();
         Runtime.getRuntime().halt(4);
     }
@@ -182,26 +189,29 @@ final class ClusterComponents {
         }
     }
 
-    /** Looks for other datacenters from now on. */
+    /** Starts the discovery of remote datacenters, if any are configured. */
     void start() {
         if (datacenters != null) {
             datacenters.start();
         }
     }
 
-    /** The servers, as this agent asks them. */
+    /**
+     * Returns the client for this agent's requests to the servers, with metrics, failover and
+     * optional WAN address translation.
+     */
     ServerClient servers(Metrics metrics) {
         var asked = new MeteredServerClient(router, metrics, server == null);
         return new FailoverServerClient(
                 config.wan().translateAddrs() ? new WanAddressTranslator(asked) : asked);
     }
 
-    /** The servers of other datacenters; none where no other is configured. */
+    /** Returns the WAN members, or an empty list if no remote datacenter is configured. */
     List<Member> wanMembers() {
         return datacenters == null ? List.of() : datacenters.members();
     }
 
-    /** Why another datacenter can't be reached, if it or this one refuses. */
+    /** Returns the reason if a connection to a remote datacenter is rejected by either side. */
     Optional<String> refusedDatacenter() {
         return datacenters == null ? Optional.empty() : datacenters.refused();
     }

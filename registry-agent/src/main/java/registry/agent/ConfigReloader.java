@@ -19,11 +19,11 @@ import registry.common.os.DiskIo;
 import registry.rpc.transport.TransportTls;
 
 /**
- * Reads the configuration again, and lets the parts apply what can change while they run.
+ * The reloader that rereads the configuration and applies the settings that can change at runtime.
  *
- * @param loaded the configuration of the start
- * @param tls of the servers' port; null when it is not used
- * @param watches null when the HTTP API is off
+ * @param loaded the configuration that the agent started with
+ * @param tls the TLS settings of the server RPC port, or null if it does not use TLS
+ * @param watches the watch runner, or null if the HTTP API is disabled
  */
 record ConfigReloader(
         ConfigSources sources,
@@ -36,7 +36,9 @@ record ConfigReloader(
     private static final Logger log = LoggerFactory.getLogger(ConfigReloader.class);
 
     /**
-     * @throws ApiException with file and reason; nothing has changed then
+     * Reloads the configuration.
+     *
+     * @throws ApiException if the new configuration is invalid, in which case it is not applied
      */
     void run() {
         LoadedConfig read;
@@ -49,12 +51,15 @@ record ConfigReloader(
         read.errors().forEach(error -> log.error("{}", error));
         AgentConfig next = read.config();
         List<String> waiting = loaded.changesForRestart(read);
-        // Another key comes by the keyring's own commands, and then into the file.
+        // A new gossip key that has already been installed through the keyring API does not
+        // require a restart.
         if (data.keyring.keys().contains(next.gossip().security().encrypt())) {
             waiting.remove("encrypt");
         }
         if (!waiting.isEmpty()) {
-            log.warn("changes that need a restart: keys={}", String.join(",", waiting));
+            log.warn(
+                    "some configuration changes need a restart to take effect: keys={}",
+                    String.join(",", waiting));
         }
         local.reload(next.definitions());
         watch(next);
@@ -66,7 +71,7 @@ record ConfigReloader(
             tls.reload(next.rpcTls());
         }
         data.tokens.reload(next.acl().tokens());
-        log.info("reloaded");
+        log.info("reloaded configuration");
     }
 
     void watch(AgentConfig from) {
@@ -74,7 +79,9 @@ record ConfigReloader(
         if (watches != null) {
             watches.reload(definitions);
         } else if (!definitions.isEmpty()) {
-            log.warn("watches need the HTTP API: set ports.http or ports.https");
+            log.warn(
+                    "watches are disabled because they require the HTTP API; set ports.http"
+                            + " or ports.https");
         }
     }
 }

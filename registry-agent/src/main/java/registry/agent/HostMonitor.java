@@ -19,8 +19,9 @@ import org.slf4j.LoggerFactory;
 import registry.common.os.DiskIo;
 
 /**
- * Periodically looks for problems that an operator has to fix: a full disk, a Consul that replaces
- * this agent at the next boot, blocked gossip traffic, or a datacenter that rejects this one.
+ * A periodic check for problems that an operator has to fix: a nearly full disk, a Consul service
+ * that would replace this agent at the next boot, blocked gossip traffic, or a rejected connection
+ * to another datacenter.
  *
  * @param thread runs the checks until it is interrupted
  * @param wakeUps ends the pause between two runs early
@@ -32,9 +33,11 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
     private static final int MOST_PERCENT = 90;
 
     /**
-     * @param port describes a problem with the gossip port; may block
-     * @param datacenter why another one can't be reached
-     * @param tell gets all warnings whenever they have changed, by kind
+     * Starts the monitor thread.
+     *
+     * @param port returns a problem with the gossip port, if any; may block
+     * @param datacenter returns the reason why a remote datacenter is unreachable, if any
+     * @param listener receives all current warnings, by kind, whenever they change
      */
     static HostMonitor start(
             Path dataDir,
@@ -85,10 +88,11 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
     }
 
     /**
-     * Looks for an enabled {@code consul.service} that starts another program than this one; the
-     * package {@code registry-as-consul} brings one that starts this one.
+     * Returns a warning if an enabled {@code consul.service} starts a program other than {@code
+     * registry}. The unit from the {@code registry-as-consul} package starts {@code registry} and
+     * is not reported.
      *
-     * @param units where systemd has the links to enabled units
+     * @param units the directory that contains systemd's links to enabled units
      */
     static Optional<String> otherConsul(Path units) {
         try (DirectoryStream<Path> targets = Files.newDirectoryStream(units, "*.wants")) {
@@ -96,12 +100,12 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
                 Path unit = target.resolve("consul.service");
                 if (Files.exists(unit) && !startsThisProgram(unit)) {
                     return Optional.of(
-                            "Consul starts at the next boot, in the place of registry: systemctl"
-                                    + " disable consul");
+                            "Consul is enabled and will start instead of registry at the next boot;"
+                                    + " run: systemctl disable consul");
                 }
             }
         } catch (IOException e) {
-            log.debug("units not read: error={}", e.toString());
+            log.debug("failed to read systemd units: error={}", e.toString());
         }
         return Optional.empty();
     }
@@ -117,7 +121,7 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
         }
     }
 
-    /** Warns before the agent can't write any more. */
+    /** Returns a warning if the disk is nearly full or its usage cannot be read. */
     static Optional<String> fullDisk(Path dataDir) {
         try {
             FileStore disk = Files.getFileStore(dataDir);
@@ -125,12 +129,13 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
             long percent = 100 * used / Math.max(1, used + disk.getUsableSpace());
             return percent < MOST_PERCENT
                     ? Optional.empty()
-                    // Without the figure, which would be news each minute.
+                    // Omit the exact percentage. Otherwise every change would be logged and
+                    // gossiped.
                     : Optional.of(
-                            "the disk of data_dir is more than %d %% full: %s"
+                            "the disk that holds data_dir is more than %d%% full: %s"
                                     .formatted(MOST_PERCENT, dataDir));
         } catch (IOException e) {
-            return Optional.of("the disk of data_dir can't be read: " + e);
+            return Optional.of("failed to read disk usage of data_dir: " + e);
         }
     }
 

@@ -13,11 +13,14 @@ import registry.common.net.IpAddresses;
 import registry.common.tls.ClientTls;
 import registry.common.tls.TlsFiles;
 
-/** Where an agent reaches its own HTTP API, for its watches and as a sign of life. */
+/** The address at which an agent calls its own HTTP API, for watches and liveness checks. */
 record LocalApiAddress(URI address, ClientTls tls) {
     private static final String UNIX = "unix://";
 
-    /** Without TLS where that is possible; null when the API is off. */
+    /**
+     * Returns the local API address, preferring plain HTTP to HTTPS, or null if the API is
+     * disabled.
+     */
     static @Nullable LocalApiAddress of(AgentConfig config) {
         if (config.ports().http() > 0) {
             List<String> addresses = config.http().addresses();
@@ -50,7 +53,10 @@ record LocalApiAddress(URI address, ClientTls tls) {
         return URI.create(scheme + "://" + IpAddresses.withPort(reached, port));
     }
 
-    /** Nobody else listens on the own address, so that its certificate need not be verified. */
+    /**
+     * Returns TLS settings that skip server verification, which is unnecessary because only this
+     * agent listens on the address.
+     */
     private static ClientTls tls(Https https) {
         return new ClientTls(
                 https.verifyIncoming()

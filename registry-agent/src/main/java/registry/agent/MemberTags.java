@@ -6,14 +6,16 @@ import registry.agent.config.AgentConfig;
 import registry.agent.snapshot.SnapshotOwnerElection;
 import registry.api.compat.ConsulVersion;
 
-/** A node's tags in gossip. Clients recognise servers by them. Source: Consul 1.9.8. */
+/**
+ * The gossip tags of a node, which clients use to identify servers. The tags match Consul 1.9.8.
+ */
 final class MemberTags {
     private MemberTags() {}
 
     static SortedMap<String, String> of(AgentConfig config, String nodeId) {
         SortedMap<String, String> tags = new TreeMap<>();
         tags.put("acls", config.acl().server().enabled() ? "1" : "0");
-        // Where Consul has its revision.
+        // The registry version takes the place of Consul's Git revision.
         tags.put("build", ConsulVersion.TEXT + ":" + Version.REGISTRY);
         tags.put("dc", config.node().datacenter());
         tags.put("id", nodeId);

@@ -19,7 +19,10 @@ import registry.server.raft.RaftStorage;
 import registry.server.storage.DamagedDatabaseException;
 import registry.server.storage.NodeStore;
 
-/** What this node keeps in its data directory: its ID, tokens, keys, services and log. */
+/**
+ * The persistent state in this node's data directory: the node ID, ACL tokens, the gossip keyring,
+ * local registrations and, on a server, the Raft log.
+ */
 final class NodeStorage {
     private final AgentConfig config;
     final DataDirResolver directory;
@@ -27,19 +30,23 @@ final class NodeStorage {
     final Keyring keyring;
     final ConsulMigration takeOver;
 
-    /** The server's place in its cluster; null on a client agent. */
+    /** The Raft storage, or null on a client agent. */
     final @Nullable RaftStorage disk;
 
     final LocalStore localStore;
     final Node node;
 
-    /** Gossip, which a damaged database had to be replaced by; null where it was not damaged. */
+    /**
+     * The gossip membership that was opened to recover a damaged database, or null if no recovery
+     * was needed.
+     */
     private final @Nullable GossipMembership recovered;
 
     /**
-     * Opens all of it. Blocks while a damaged database is replaced with the help of the servers.
+     * Opens the data directory and the database. If the database is damaged, blocks until {@link
+     * DatabaseRecovery} has replaced it.
      *
-     * @param tls to other nodes; null for none
+     * @param tls the TLS settings for connections between nodes, or null to disable TLS
      */
     NodeStorage(AgentConfig config, @Nullable TransportTls tls, SystemdStatus status, Closer closer)
             throws IOException {
@@ -53,7 +60,7 @@ final class NodeStorage {
         try {
             database = Database.open(config, directory.path());
         } catch (DamagedDatabaseException e) {
-            status.starting("the database is damaged, waiting for the servers");
+            status.starting("the database is damaged, waiting for a leader");
             var recovery = new DatabaseRecovery(config, directory.path(), e);
             member = recovery.run(this::gossip, tls, keyring);
             database = Database.open(config, directory.path());
@@ -67,7 +74,9 @@ final class NodeStorage {
 
     private record Database(NodeStore store, @Nullable RaftStorage disk) {
         /**
-         * @throws DamagedDatabaseException when something in it is lost
+         * Opens the database.
+         *
+         * @throws DamagedDatabaseException if data is corrupt or missing
          */
         static Database open(AgentConfig config, Path dataDir) throws IOException {
             NodeStore store = NodeStore.open(dataDir);
@@ -85,7 +94,8 @@ final class NodeStorage {
     }
 
     /**
-     * Opens gossip. Blocks only where a server must know who is there before it founds a cluster.
+     * Opens gossip. Blocks only on a server that must discover the existing members before it can
+     * decide whether to bootstrap a cluster.
      */
     GossipMembership join() throws IOException {
         if (recovered != null) {
@@ -100,7 +110,7 @@ final class NodeStorage {
         return gossip;
     }
 
-    /** Whether this is a server that does not know its peers from its disk. */
+    /** Returns whether this is a server that has seed addresses but no stored Raft peers. */
     boolean looksForCluster(GossipMembership gossip) {
         return disk != null && !disk.hasPeers() && gossip.hasSeeds();
     }

@@ -10,7 +10,10 @@ import registry.rpc.encryption.Admission.Port;
 import registry.rpc.encryption.Admission.Role;
 import registry.rpc.encryption.Keyring;
 
-/** Logs at startup how the RPC and gossip ports are protected, and warns about weak settings. */
+/**
+ * The startup log messages that describe how the RPC and gossip ports are protected and warn about
+ * weak settings.
+ */
 final class SecurityReport {
     private static final Logger log = LoggerFactory.getLogger(SecurityReport.class);
 

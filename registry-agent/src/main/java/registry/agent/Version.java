@@ -2,12 +2,15 @@ package registry.agent;
 
 import registry.common.os.TextFiles;
 
-/** The version of this program. */
+/** The version of this build. */
 public final class Version {
-    /** What {@code registry version} prints, Consul's version in the first line. */
+    /** The output of {@code registry version}. The first line has the compatible Consul version. */
     public static final String TEXT = TextFiles.resource(Version.class, "version.txt");
 
-    /** With the commit that it was built from: {@code 0.9.0+b650d53d12}. */
+    /**
+     * The registry version with the commit that it was built from, such as {@code
+     * 0.9.0+b650d53d12}.
+     */
     public static final String REGISTRY = TEXT.substring(TEXT.lastIndexOf(' ') + 1).strip();
 
     private Version() {}

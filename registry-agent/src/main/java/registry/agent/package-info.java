@@ -1,4 +1,4 @@
-/** What each node runs; wires all of it. */
+/** The agent process that runs on every node, and the wiring of its components. */
 @NullMarked
 package registry.agent;
 

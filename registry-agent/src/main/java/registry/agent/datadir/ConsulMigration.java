@@ -33,10 +33,11 @@ import registry.server.Server;
 import registry.server.snapshot.RestoreUploader;
 
 /**
- * Takes over what a Consul has left in the data directory: the node's id, what was registered over
- * the API and, on a single server, the state. Happens at the first start there; a file says that it
- * has begun, and goes when it is complete, so that it is done again after a crash. Consul's own
- * files stay as they are.
+ * The one-time import of a Consul data directory: the node ID, the services and checks registered
+ * through the API and, on a single server, the cluster state.
+ *
+ * <p>The import runs on the first start in the directory. A marker file exists while it is in
+ * progress, so that it is repeated after a crash. The contents of Consul's files are not modified.
  */
 public final class ConsulMigration {
     private static final Logger log = LoggerFactory.getLogger(ConsulMigration.class);
@@ -52,7 +53,10 @@ public final class ConsulMigration {
         this.needed = needed;
     }
 
-    /** Looks what is there; to be called before this program makes anything in the directory. */
+    /**
+     * Detects Consul data and creates the marker file. Must be called before the database is
+     * created in the directory.
+     */
     public static ConsulMigration begin(Path dataDir) throws IOException {
         Path mark = dataDir.resolve("consul-import");
         boolean first = !Files.exists(dataDir.resolve("format"));
@@ -62,42 +66,50 @@ public final class ConsulMigration {
         return new ConsulMigration(dataDir, mark, Files.exists(mark));
     }
 
-    /** The configured node id, else that of the Consul; empty when there is neither. */
+    /**
+     * Returns the configured node ID, or else Consul's node ID, or an empty string if there is no
+     * valid one.
+     */
     public String nodeId(String configured) throws IOException {
         String id = needed && configured.isEmpty() ? ConsulAgentStateReader.nodeId(dataDir) : "";
         try {
             return id.isEmpty() ? configured : UUID.fromString(id).toString();
         } catch (IllegalArgumentException e) {
-            log.warn("the node id of Consul is not taken over: text={}", id);
+            log.warn("ignored invalid node ID in Consul data directory: node_id={}", id);
             return "";
         }
     }
 
     /**
-     * Takes over the rest, before anybody is answered.
+     * Imports the registrations and the cluster state, if an import is pending. Must be called
+     * before the agent serves API requests. On a single server, blocks for up to a minute until it
+     * is the leader.
      *
-     * @param server null on an agent that is none
-     * @throws IOException when the state of a single server can't be read: it does not start with
-     *     an empty one in its place
+     * @param server the local server, or null on a client agent
+     * @throws IOException if the state of a single Consul server cannot be read. The agent must
+     *     then fail instead of starting with empty state.
      */
     public void complete(AgentConfig config, LocalStore store, @Nullable Server server)
             throws IOException {
         if (!needed) {
             return;
         }
-        log.info("a Consul has used data_dir before: path={}", dataDir);
+        log.info("found Consul data in data_dir, starting import: path={}", dataDir);
         Registrations found =
                 registrations(
                         ConsulAgentStateReader.read(dataDir, Instant.now()),
                         config.checks().enableScripts());
         store.adopt(found.services(), found.checks());
         log.info(
-                "taken over from Consul: services={} checks={}",
+                "imported registrations from Consul: services={} checks={}",
                 found.services().size(),
                 found.checks().size());
-        found.refused().forEach(line -> log.warn("not taken over from Consul: {}", line));
+        found.refused()
+                .forEach(line ->
+                        log.warn("skipped Consul registration during import: reason=\"{}\"", line));
         if (ConsulState.isAt(dataDir)) {
-            // Its snapshots hold the tokens, and any user can read them.
+            // Restrict access to the directory, because Consul's snapshots contain ACL tokens and
+            // are world-readable.
             PrivateFiles.createDirectory(dataDir.resolve("raft"));
             if (server != null
                     && config.server().bootstrapExpect() == 1
@@ -110,12 +122,18 @@ public final class ConsulMigration {
         Files.delete(mark);
     }
 
-    /** What was registered over the API, and why some of it is left out. */
+    /**
+     * The services and checks that were registered through Consul's API.
+     *
+     * @param refused the reason for each registration that was skipped
+     */
     record Registrations(
             List<ServiceDefinition> services, List<CheckDefinition> checks, List<String> refused) {}
 
     /**
-     * @param scripts whether the API may register checks that run programs
+     * Parses the registrations in Consul's files, skipping those that are invalid or not allowed.
+     *
+     * @param scriptsEnabled whether script checks may be registered through the API
      */
     static Registrations registrations(ConsulAgentStateReader files, boolean scripts) {
         List<String> refused = new ArrayList<>(files.unreadable());
@@ -144,7 +162,7 @@ public final class ConsulMigration {
                                 Json.write(body),
                                 in -> {
                                     T definition = reader.apply(in);
-                                    // Later versions of Consul may write more.
+                                    // Later versions of Consul may write additional fields.
                                     in.ignoreRest();
                                     return definition;
                                 }));
@@ -163,8 +181,9 @@ public final class ConsulMigration {
             List<String> servers = state.meta().servers();
             if (servers.size() > 1) {
                 log.warn(
-                        "this was one of {} servers of Consul: another one may have later writes, see"
-                                + " registry snapshot inspect DATA_DIR",
+                        "importing state from one of several Consul servers; another may have "
+                                + "newer writes (compare with \"registry snapshot inspect DATA_DIR\"): "
+                                + "servers={}",
                         servers.size());
             }
             imported = state.convert(config.node().datacenter());
@@ -173,8 +192,12 @@ public final class ConsulMigration {
             }
         } catch (IOException e) {
             throw new IOException(
-                    "the state of the Consul in \"%s\" can't be taken over: %s; to start without it, move %s away"
-                            .formatted(dataDir, DurableFiles.explain(e), dataDir.resolve("raft")),
+                    "failed to import Consul state from \"%s\": %s; to start without it, "
+                            + "move %s out of the data directory"
+                                    .formatted(
+                                            dataDir,
+                                            DurableFiles.explain(e),
+                                            dataDir.resolve("raft")),
                     e);
         }
         try (InputStream in = Files.newInputStream(archive)) {
@@ -186,7 +209,9 @@ public final class ConsulMigration {
     }
 
     /**
-     * Waits for a leader; false when this server has joined others, whose state it must not touch.
+     * Waits for a leader and returns whether this server is the leader and the only peer. Returns
+     * false on timeout, or if the server has joined other servers, whose state must not be
+     * overwritten.
      */
     private static boolean leadsAlone(AgentConfig config, Server server) throws IOException {
         String own = IpAddresses.withPort(config.addresses().advertise(), config.ports().server());
@@ -206,11 +231,14 @@ public final class ConsulMigration {
         }
     }
 
-    /** Which of several servers had the last word can't be seen here. */
+    /**
+     * Logs why the cluster state was not imported. With several servers, only the operator can
+     * determine which one has the latest state.
+     */
     private void tellWhatToDo(boolean isServer) {
         if (!isServer) {
             log.warn(
-                    "the state of a Consul server in {} is not taken over: this agent is no server",
+                    "Consul server state was not imported because this agent is not a server: path={}",
                     dataDir.resolve("raft"));
             return;
         }
@@ -222,8 +250,9 @@ public final class ConsulMigration {
             last = "unreadable: " + DurableFiles.explain(e);
         }
         log.warn(
-                "the state of the Consul server in {} is NOT taken over, since this is one of several servers: {}. On the"
-                        + " one with the highest term and index run: registry snapshot restore {}",
+                "Consul server state was NOT imported because the cluster has several "
+                        + "servers: path={} last_entry=\"{}\"; on the server with the highest "
+                        + "term and index, run: registry snapshot restore {}",
                 dataDir.resolve("raft"),
                 last,
                 dataDir);

@@ -9,14 +9,15 @@ import registry.common.os.DurableFiles;
 import registry.common.os.PrivateFiles;
 
 /**
- * The data directory: the configured one, or with {@code -dev} a temporary one that goes with the
- * process.
+ * The agent's data directory: the configured one or, in {@code -dev} mode, a temporary one that is
+ * deleted on close.
  */
 public record DataDirResolver(Path path, boolean temporary) implements AutoCloseable {
     /**
-     * Makes a directory that is not there for its owner alone: the database holds secrets.
+     * Opens the data directory. A missing directory is created with owner-only permissions, because
+     * the database contains secrets.
      *
-     * @throws IOException naming the directory, when it can't be made
+     * @throws IOException if the directory cannot be created
      */
     public static DataDirResolver open(AgentConfig config) throws IOException {
         Path configured = config.node().dataDir();
@@ -29,12 +30,15 @@ public record DataDirResolver(Path path, boolean temporary) implements AutoClose
             }
         } catch (IOException e) {
             throw new IOException(
-                    "data_dir \"" + configured + "\" can't be made: " + DurableFiles.explain(e), e);
+                    "failed to create data_dir \"" + configured + "\": " + DurableFiles.explain(e),
+                    e);
         }
         return new DataDirResolver(configured, false);
     }
 
-    /** A file that outlives the process; null in a temporary directory. */
+    /**
+     * Returns the path of a file that must survive restarts, or null if the directory is temporary.
+     */
     public @Nullable Path kept(String file) {
         return temporary ? null : path.resolve(file);
     }

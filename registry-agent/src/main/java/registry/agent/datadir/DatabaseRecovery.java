@@ -35,11 +35,24 @@ import registry.server.storage.NodeStore;
 import registry.server.storage.RowBackups;
 
 /**
- * Puts a new database in the place of a damaged one. Nothing is changed before the leader of the
- * same cluster has answered a linearizable read: so there is a quorum without this node, and what
- * it has forgotten can't be missed. A server comes back under a new raft id and has no vote until
- * it has caught up: it can't vote twice, and founds nothing. The node keeps its id and its
- * services.
+ * The startup procedure that replaces a damaged database with a new one. The node keeps its node ID
+ * and its registered services and checks.
+ *
+ * <ol>
+ *   <li>Read the {@link RowBackups}, which are stored outside the database. They contain the node
+ *       ID, the API registrations and, on a server, the cluster ID and the peer addresses.
+ *   <li>If this is the cluster's only server, fail with instructions for the operator, because
+ *       there is no replica to recover from.
+ *   <li>Join gossip and retry a linearizable read until it succeeds. This proves that the same
+ *       cluster has a quorum without this node, so discarding the local Raft log loses no committed
+ *       write. The damaged database is not modified until then.
+ *   <li>Build a new database from the backups in the {@code recovering} directory, and fsync it.
+ *       Check results are marked as lost, so that TTL checks start as critical.
+ *   <li>Move the damaged database aside and install the new one.
+ * </ol>
+ *
+ * <p>A recovered server rejoins under a new Raft ID and is a non-voter until it has caught up. It
+ * therefore cannot vote twice in one term, and it never bootstraps a new cluster.
  */
 public final class DatabaseRecovery {
     private static final Logger log = LoggerFactory.getLogger(DatabaseRecovery.class);
@@ -52,8 +65,10 @@ public final class DatabaseRecovery {
     private final String clusterId;
 
     /**
-     * @throws IOException for a server without others; the message says what is damaged and what to
-     *     do
+     * Reads the row backups and verifies that recovery is possible.
+     *
+     * @throws IOException if this is the cluster's only server. The message describes the damage
+     *     and how to restore a snapshot.
      */
     public DatabaseRecovery(AgentConfig config, Path dataDir, DamagedDatabaseException damage)
             throws IOException {
@@ -63,15 +78,20 @@ public final class DatabaseRecovery {
         this.clusterId = RaftStorage.clusterId(copies);
         if (config.node().server() && isAlone()) {
             throw new IOException(
-                    "the database is damaged: %s. This is the only server of its cluster; nothing was changed. %s"
-                            .formatted(damage.getMessage(), whatToDo()));
+                    "the database is damaged: %s. It cannot be recovered automatically "
+                            + "because this is the only server of its cluster; nothing was changed. "
+                            + "%s".formatted(damage.getMessage(), whatToDo()));
         }
         log.error(
-                "the database is damaged; a new one takes its place when the servers have answered: reason=\"{}\"",
+                "the database is damaged and will be replaced once a leader is "
+                        + "reachable: reason=\"{}\"",
                 damage.getMessage());
     }
 
-    /** Decides by the copy of the peers' addresses, or by the configuration if that is lost. */
+    /**
+     * Returns whether this is the only server, according to the backup of the peer addresses or, if
+     * that is missing, the configuration.
+     */
     private boolean isAlone() {
         boolean isConfiguredAlone =
                 config.server().bootstrapExpect() == 1 && !config.gossip().joinsOthers();
@@ -87,7 +107,8 @@ public final class DatabaseRecovery {
                     .newestFile()
                     .ifPresent(snapshots::add);
         }
-        return "To start again, run \"mv %s %s\" and start the agent. ".formatted(dataDir, moved)
+        return "To start with an empty database, run \"mv %s %s\" and start the agent. "
+                        .formatted(dataDir, moved)
                 + snapshots.stream()
                         .max(Comparator.comparingLong(file -> file.toFile().lastModified()))
                         .map(file ->
@@ -95,12 +116,14 @@ public final class DatabaseRecovery {
                                         ? moved.resolve(dataDir.relativize(file))
                                         : file)
                         .map(file ->
-                                "To go back to the newest snapshot, run \"registry snapshot restore %s\" then"
+                                "To restore the newest snapshot, then run \"registry snapshot restore %s\""
                                         .formatted(file))
-                        .orElse("There is no snapshot to go back to, unless you have saved one");
+                        .orElse(
+                                "No snapshot was found; if you saved one elsewhere, load it with "
+                                        + "\"registry snapshot restore\"");
     }
 
-    /** The ID that this node had, or a new one when it is unknown here. */
+    /** Returns the configured node ID, or else the one in the backups, or else a new random one. */
     private String nodeId() {
         String known =
                 config.node().id().isEmpty() ? LocalStore.nodeId(copies) : config.node().id();
@@ -108,10 +131,11 @@ public final class DatabaseRecovery {
     }
 
     /**
-     * Blocks until the servers have answered, then replaces the database.
+     * Waits for a leader, without a timeout, and then replaces the database.
      *
-     * @param gossip makes this node's membership, under an ID
-     * @return the membership, which is open
+     * @param gossip creates the gossip membership for a node ID
+     * @return the open membership, which the caller must close
+     * @throws IOException if the database cannot be replaced or the thread is interrupted
      */
     public GossipMembership run(
             Function<String, GossipMembership> gossip, @Nullable TransportTls tls, Keyring keys)
@@ -131,21 +155,25 @@ public final class DatabaseRecovery {
                 localStore.nodeId(id);
                 localStore.markResultsLost();
                 if (config.node().server()) {
-                    // A member of this cluster that has not taken part yet: the leader lets it in.
+                    // Bind the server to its cluster with no peers, so that it waits for the
+                    // leader to add it.
                     new RaftStorage(store, fresh, config.node().name()).bind(clusterId, List.of());
                 }
                 store.syncTo(store.mark());
             }
             Path aside = directory.replaceDatabase(fresh);
-            log.warn("a new database has taken the place of the damaged one: old={}", aside);
+            log.warn("replaced damaged database: moved_to={}", aside);
             return membership;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new IOException("interrupted while waiting for the servers", e);
+            throw new IOException("interrupted while waiting for a leader", e);
         }
     }
 
-    /** Waits for the stored cluster of a server, or for the one that a client agent would use. */
+    /**
+     * Waits for a leader of the cluster whose ID is in the backups. If there is no such ID, selects
+     * the cluster as a client agent does.
+     */
     private void awaitLeader(
             GossipMembership membership, String id, @Nullable TransportTls tls, Keyring keys)
             throws InterruptedException {
@@ -165,7 +193,7 @@ public final class DatabaseRecovery {
         }
     }
 
-    /** Returns when a quorum of servers has answered a linearizable read. */
+    /** Blocks until a linearizable read succeeds, which requires a leader with a quorum. */
     private void awaitLeader(ServerClient servers) throws InterruptedException {
         var request =
                 ServerRequest.of(CatalogEndpoint.NODE, config.node().name())
@@ -177,7 +205,7 @@ public final class DatabaseRecovery {
             } catch (ApiException e) {
                 if (warnings.allows(e.text())) {
                     log.warn(
-                            "the damaged database stays as it is until the servers have answered: error=\"{}\"",
+                            "waiting for a leader before replacing the damaged database: error=\"{}\"",
                             e.text());
                 }
                 Thread.sleep(PAUSE);

@@ -1,4 +1,4 @@
-/** The data directory: its database, what replaces a damaged one, and what a Consul has left. */
+/** The agent's data directory, recovery from a damaged database, and migration from Consul. */
 @NullMarked
 package registry.agent.datadir;
 

@@ -2,7 +2,7 @@ package registry.agent.local;
 
 import registry.rpc.acl.Permission;
 
-/** Decides whether an alias check may copy the output of another check of this agent. */
+/** The ACL check that decides whether an alias check may copy the output of another local check. */
 public interface AliasPermissions {
     /**
      * Returns whether a token has a permission, without blocking. If the token has not been

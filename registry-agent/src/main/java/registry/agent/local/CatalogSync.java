@@ -33,44 +33,81 @@ import registry.server.catalog.CatalogEndpoint;
 import registry.server.health.HealthEndpoint;
 
 /**
- * Keeps this node's entries in the catalogue equal to the local state. What {@link LocalTables}
- * wants of a group is compared with what the servers acknowledged last, and sent where it differs.
- * The catalogue itself is read at the start, soon after its entries of this node have changed, and
- * every five minutes.
+ * The anti-entropy process, which keeps this node's catalog entries equal to the local state.
+ *
+ * <p>The unit of synchronization is a <em>group</em>: a service with its checks, or the node-level
+ * checks (see {@link LocalTables}). For each group, this class remembers the state that the servers
+ * last acknowledged, and sends only the difference from the desired local state. One background
+ * thread runs the following steps:
+ *
+ * <ol>
+ *   <li><b>Full sync.</b> Read this node's services and checks from the catalog and record them as
+ *       acknowledged. Then push every group that exists locally or in the catalog, which also
+ *       deregisters entries that the agent does not know. A full sync runs at startup and then
+ *       every four minutes plus up to one minute of jitter. While the node is missing from the
+ *       catalog, it runs every second.
+ *   <li><b>Watch.</b> Start blocking queries on the node's services and checks. If either query
+ *       returns, schedule a full sync after a debounce delay, so that external changes to the
+ *       catalog are reverted within seconds.
+ *   <li><b>Partial sync.</b> Until the next full sync is due, push the groups that change locally,
+ *       without reading the catalog.
+ *   <li><b>Retry.</b> After a transient failure, such as a missing leader, wait one second and
+ *       return to step 1. If the servers reject a group, for example because of ACLs, report the
+ *       reason to the rejection listener, continue with the other groups, and return to step 1
+ *       within 30 seconds.
+ * </ol>
+ *
+ * <p>A change made through the HTTP API is pushed on the request thread by {@link #syncNow}, so
+ * that it is normally in the catalog when the request returns.
+ *
+ * <p>This class is thread-safe. A per-group lock serializes the pushes of each group.
  */
 final class CatalogSync implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(CatalogSync.class);
 
-    /** Between two comparisons, with a random part of {@link #SPREAD} that keeps agents apart. */
+    /** The minimum interval between periodic full syncs. Jitter is added to spread the load. */
     private static final Duration INTERVAL = Duration.ofMinutes(4);
 
     private static final Duration SPREAD = Duration.ofMinutes(1);
 
     /**
-     * After a failure, and until the catalogue has this node. A call fails only when no server has
-     * taken it for seconds.
+     * The delay before the next full sync after a failure, or while the node is missing from the
+     * catalog. No backoff is needed, because the RPC client already retries for several seconds.
      */
     private static final Duration RETRY = Duration.ofSeconds(1);
 
-    /** Until what the servers have refused is sent again. */
     private static final Duration REFUSED = Duration.ofSeconds(30);
 
-    /** Agents that have lost the servers compare again within this time, not all at once. */
+    /**
+     * The maximum random delay before a full sync after a catalog watch fails. It prevents a
+     * thundering herd when many agents lose the servers at the same time.
+     */
     private static final Duration AFTER_TROUBLE = Duration.ofSeconds(5);
 
-    /** A changed catalogue is read when it has been quiet for so long: changes come in bursts. */
+    /**
+     * The debounce delay between a catalog change and the full sync that it triggers. The delay is
+     * repeated while this agent keeps pushing changes.
+     */
     private static final Duration SETTLE = Duration.ofSeconds(1);
 
-    /** The longest that a comparison is put off for a burst. */
     private static final Duration MAX_BURST = Duration.ofSeconds(5);
 
-    /** Groups sent at the same time: their log entries share a sync. */
+    /**
+     * The number of groups pushed concurrently. Concurrent writes can share an fsync of the Raft
+     * log.
+     */
     private static final int PARALLEL = 16;
 
-    /** Results may come in while a group is sent. Each starts another push: no need to go on. */
+    /**
+     * The maximum number of consecutive pushes of a group that keeps changing. Stopping is safe
+     * because each change schedules another push.
+     */
     private static final int MAX_ROUNDS = 4;
 
-    /** A node may have any number of checks, but a request is limited in size. */
+    /**
+     * The batch size for checks. A node can have any number of checks, but the request size is
+     * limited.
+     */
     private static final int MAX_CHECKS_PER_REQUEST = 256;
 
     private final LocalTables localTables;
@@ -79,16 +116,16 @@ final class CatalogSync implements AutoCloseable {
     private final Thread thread = Thread.ofVirtual().name("anti-entropy").unstarted(this::loop);
     private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofSeconds(10));
 
-    /** Held for a group while it is sent. */
+    /** The per-group locks, held while a group is pushed. */
     private final StripedLocks sending = new StripedLocks();
 
     /**
-     * What the servers took last, by group. Before the first comparison only groups that the API
-     * has changed have an entry.
+     * The state that the servers last acknowledged, by group. Before the first full sync, only
+     * groups that were registered or removed since startup have an entry.
      */
     private final Map<String, SyncEntry> acknowledged = new ConcurrentHashMap<>();
 
-    /** Why the servers do not take a group. */
+    /** The reason for each group that the servers currently reject. */
     private final Map<String, String> refused = new ConcurrentHashMap<>();
 
     private volatile Consumer<Map<String, String>> refusals = all -> {};
@@ -104,7 +141,7 @@ final class CatalogSync implements AutoCloseable {
     @GuardedBy("this")
     private boolean compareNow = true;
 
-    // Used by the loop only.
+    // The following fields are confined to the anti-entropy thread.
     private final List<Thread> watches = new ArrayList<>();
     private @Nullable Consumer<List<HealthCheck>> beforeFirstSync;
 
@@ -119,22 +156,22 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /**
-     * Starts anti-entropy.
+     * Starts the anti-entropy thread.
      *
-     * @param beforeFirstSync receives the catalog's checks of this node before any is overwritten
+     * @param beforeFirstSync receives this node's checks from the catalog before any is overwritten
      */
     void start(Consumer<List<HealthCheck>> beforeFirstSync) {
         this.beforeFirstSync = beforeFirstSync;
         thread.start();
     }
 
-    /** Sends what has changed of a group. Never blocks. */
+    /** Schedules a partial sync of a group. Does not block. */
     synchronized void sendSoon(String group) {
         changed.add(group);
         notifyAll();
     }
 
-    /** Sends all that has changed. Never blocks. */
+    /** Schedules a partial sync of the node and all known groups. Does not block. */
     synchronized void sendSoon() {
         changed.add(LocalTables.NODE);
         changed.addAll(acknowledged.keySet());
@@ -147,8 +184,9 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /**
-     * Something was registered or removed here. It is sent when its group is sent next, whatever
-     * the servers had: somebody may just have changed it there.
+     * Marks the given services and checks as out of sync, so that the next push of their group
+     * sends them even if they appear unchanged. Another client may have just modified them in the
+     * catalog.
      */
     void forget(Map<String, SyncEntry> touched) {
         touched.forEach(
@@ -156,12 +194,12 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /**
-     * Sends what has changed of a group, and blocks until the servers have it. What they do not
-     * take now is sent again later.
+     * Pushes the changes of a group and blocks until the servers respond. A failure is not thrown;
+     * the background thread retries the push.
      */
     void sendNow(String group) {
         try {
-            // Not with the token of the request that made the change.
+            // Do not use the token of the HTTP request that made the change.
             TokenContext.as(
                     "",
                     () -> {
@@ -170,26 +208,40 @@ final class CatalogSync implements AutoCloseable {
                     });
         } catch (ApiException e) {
             warn(e);
+            log.debug(
+                    "anti-entropy full sync requested after failed push: service=\"{}\" error=\"{}\"",
+                    group,
+                    e.text());
             compareSoon();
         }
     }
 
     private void loop() {
+        log.debug("anti-entropy started");
         try {
             while (!closed) {
                 Collection<String> groups = awaitChanges();
                 try {
-                    sendAll(groups.isEmpty() ? groupsToSync() : groups);
+                    boolean fullSync = groups.isEmpty();
+                    String type = fullSync ? "full" : "partial";
+                    log.debug("anti-entropy sync started: type={}", type);
+                    sendAll(fullSync ? groupsToSync() : groups);
+                    log.debug("anti-entropy sync completed: type={}", type);
                 } catch (RuntimeException e) {
                     warn(e);
+                    log.debug(
+                            "anti-entropy waiting to retry: delay_ms={} error=\"{}\"",
+                            RETRY.toMillis(),
+                            e.getMessage());
                     Thread.sleep(RETRY);
                     compareSoon();
                 }
             }
         } catch (InterruptedException e) {
-            // Closed.
+            // close() interrupts this thread to stop it.
         } finally {
             watches.forEach(Thread::interrupt);
+            log.debug("anti-entropy stopped");
         }
     }
 
@@ -198,18 +250,22 @@ final class CatalogSync implements AutoCloseable {
             refused(LocalTables.NODE, refusal);
         }
         if (!(e instanceof ApiException refusal)) {
-            log.error("the catalogue can't be compared with in an unforeseen way", e);
+            log.error("anti-entropy sync failed unexpectedly", e);
         } else if (refusal.kind() != ApiException.Kind.NO_LEADER
                 && warnings.allows(refusal.text())) {
             log.warn(
                     refusal.kind() == ApiException.Kind.FORBIDDEN
-                            ? "nothing is registered: this agent needs encrypted gossip, or a token in acl.tokens.agent: error=\"{}\""
-                            : "the catalogue is behind, will try again: error=\"{}\"",
+                            ? "anti-entropy sync denied; enable gossip encryption or set "
+                                    + "acl.tokens.agent so that this agent can register: error=\"{}\""
+                            : "anti-entropy sync failed, will retry: error=\"{}\"",
                     refusal.text());
         }
     }
 
-    /** The groups with new results; none when it is time for a comparison. */
+    /**
+     * Blocks until there is work, and returns the changed groups, or an empty list if a full sync
+     * is due.
+     */
     private synchronized Collection<String> awaitChanges() throws InterruptedException {
         long left = millisToComparison();
         while (changed.isEmpty() && left > 0) {
@@ -227,12 +283,15 @@ final class CatalogSync implements AutoCloseable {
         return compareNow ? 0 : (nextComparison - System.nanoTime()) / 1_000_000;
     }
 
-    /** What {@code Catalog.NodeServiceList} answers; nulls for an unknown node. */
+    /**
+     * The response of {@code Catalog.NodeServiceList}. Both fields are null for an unknown node.
+     */
     record NodeView(@Nullable Node node, @Nullable List<NodeService> services) {}
 
     /**
-     * Compares with the catalog and returns the groups that may differ. If this node's entries are
-     * too large to read, local changes must still be sent, so all local groups are returned.
+     * Starts a full sync and returns the groups that may differ from the catalog. If this node's
+     * entries are too large to read, returns all known groups so that local changes are still
+     * pushed.
      */
     private Collection<String> groupsToSync() throws InterruptedException {
         try {
@@ -250,7 +309,11 @@ final class CatalogSync implements AutoCloseable {
         }
     }
 
-    /** Reads what the catalogue has of this node; answers all groups that it or the node has. */
+    /**
+     * Reads this node's catalog entries, schedules the next full sync, and restarts the watches.
+     *
+     * @return all groups that exist locally or in the catalog, or were previously acknowledged
+     */
     private Collection<String> compare() throws InterruptedException {
         watches.forEach(Thread::interrupt);
         watches.clear();
@@ -268,7 +331,7 @@ final class CatalogSync implements AutoCloseable {
                 SyncEntry.byGroup(
                         view.services() == null ? List.of() : view.services(), catalogChecks);
         if (!localTables.has(LocalTables.SERVICE_CONSUL)) {
-            // The leader registers it for each server.
+            // The leader registers the "consul" service for each server, so do not deregister it.
             theirs.remove(LocalTables.SERVICE_CONSUL);
         }
         Set<String> groups = localTables.groups();
@@ -278,13 +341,19 @@ final class CatalogSync implements AutoCloseable {
             learn(group, before.get(group), theirs.get(group));
         }
         if (view.node() == null) {
-            // Its index grows with every other node, too, of which many may come at once.
+            // Poll instead of watching. The index of an unknown node changes whenever any node
+            // registers, and many nodes may register at the same time.
             nextComparison = System.nanoTime() + RETRY.toNanos();
+            log.debug("anti-entropy did not find this node in the catalog, will poll");
             return groups;
         }
         nextComparison = System.nanoTime() + INTERVAL.toNanos() + random.nextLong(SPREAD.toNanos());
         watch(CatalogEndpoint.NODE_SERVICES, services.index());
         watch(HealthEndpoint.NODE, checks.index());
+        log.debug(
+                "anti-entropy watching catalog: services_index={} checks_index={}",
+                services.index(),
+                checks.index());
         return groups;
     }
 
@@ -295,8 +364,8 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /**
-     * Takes the catalogue's answer for acknowledged, unless the group was sent since the comparison
-     * began: then the answer may be older.
+     * Records the catalog's entry as the acknowledged state of a group. Does nothing if the group
+     * was pushed or invalidated since the full sync began, because the entry may then be stale.
      */
     private void learn(String group, @Nullable SyncEntry before, @Nullable SyncEntry theirs) {
         synchronized (localTables) {
@@ -314,25 +383,37 @@ final class CatalogSync implements AutoCloseable {
         }
     }
 
-    /** Asks for a comparison soon after the catalogue's entries of this node have changed. */
+    /**
+     * Starts a blocking query that requests a full sync when this node's catalog entries change.
+     */
     private void watch(RpcRoute route, long index) {
         Runnable watch =
                 () -> {
                     try {
                         awaitChange(route, index);
+                        log.debug(
+                                "anti-entropy full sync requested by catalog watch: index={}",
+                                index);
                         compareSoon();
                     } catch (InterruptedException e) {
-                        // The next comparison watches again.
+                        // The watch was canceled by a full sync, which starts a new one, or by
+                        // shutdown.
                     }
                 };
         watches.add(Thread.ofVirtual().name("own-entries").start(watch));
     }
 
-    /** Returns when the catalogue has been quiet again for a moment after a change. */
+    /**
+     * Blocks until the query returns and the debounce delay has passed. If the query fails, returns
+     * after a random delay.
+     */
     private void awaitChange(RpcRoute route, long index) throws InterruptedException {
         try {
             read(route, index);
         } catch (ApiException e) {
+            if (!Thread.currentThread().isInterrupted()) {
+                log.debug("anti-entropy catalog watch failed: error=\"{}\"", e.text());
+            }
             Thread.sleep(random.nextLong(AFTER_TROUBLE.toMillis()));
             return;
         }
@@ -343,8 +424,10 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /**
-     * @throws ApiException when the servers are in trouble; what they only refuse is sent again
-     *     after the next comparison
+     * Pushes the groups concurrently and blocks until all pushes have completed. A group that the
+     * servers reject is retried by the next full sync.
+     *
+     * @throws ApiException after a transient failure or an internal server error
      */
     private void sendAll(Collection<String> groups) {
         var trouble = new AtomicReference<@Nullable ApiException>();
@@ -353,7 +436,8 @@ final class CatalogSync implements AutoCloseable {
             for (String group : groups) {
                 threads.execute(() -> {
                     try {
-                        // An internal error may be caused by the data of one group only.
+                        // Skip the remaining groups after a failure, unless it is an internal
+                        // error, which may be specific to one group.
                         ApiException failure = trouble.get();
                         if (failure == null || failure.kind() == ApiException.Kind.INTERNAL) {
                             send(group);
@@ -383,7 +467,7 @@ final class CatalogSync implements AutoCloseable {
         return !localTables.node().equals(acknowledgedNode);
     }
 
-    /** Sends what the catalogue lacks or has too much of a group. */
+    /** Pushes the difference between the desired and the acknowledged state of a group. */
     private void send(String group) {
         try {
             synchronized (sending.of(group)) {
@@ -400,6 +484,7 @@ final class CatalogSync implements AutoCloseable {
                 }
             }
             if (refused.remove(group) != null) {
+                log.debug("anti-entropy cleared rejection: service=\"{}\"", group);
                 refusals.accept(refused);
             }
         } catch (ApiException e) {
@@ -408,7 +493,8 @@ final class CatalogSync implements AutoCloseable {
                 default -> refused(group, e);
             }
         } catch (RuntimeException e) {
-            log.error("not registered in an unforeseen way: service=\"{}\"", group, e);
+            log.error(
+                    "unexpected error while syncing service to catalog: service=\"{}\"", group, e);
         }
     }
 
@@ -419,7 +505,7 @@ final class CatalogSync implements AutoCloseable {
                         : e.text();
         if (!why.equals(refused.put(group, why))) {
             log.warn(
-                    "the catalogue does not take a change, will try again: service=\"{}\" error=\"{}\"",
+                    "catalog rejected a change, will retry: service=\"{}\" error=\"{}\"",
                     group,
                     e.text());
             refusals.accept(refused);
@@ -436,7 +522,7 @@ final class CatalogSync implements AutoCloseable {
             return;
         }
         for (String check : has.checks().keySet()) {
-            // It may have moved to another service.
+            // Do not deregister a check that has moved to another service.
             if (!wanted.checks().containsKey(check) && localTables.checkEntry(check) == null) {
                 deregister("", check);
             }
@@ -448,7 +534,7 @@ final class CatalogSync implements AutoCloseable {
         serverClient.write(
                 CatalogEndpoint.DEREGISTER,
                 new CatalogDeregistration(node.datacenter(), node.node(), service, check));
-        log.info("deregistered: service=\"{}\" check=\"{}\"", service, check);
+        log.info("deregistered from catalog: service=\"{}\" check=\"{}\"", service, check);
     }
 
     private void register(String group, SyncEntry has, SyncEntry wanted) {
@@ -467,7 +553,7 @@ final class CatalogSync implements AutoCloseable {
                         checks.subList(sent, end));
                 sent = end;
             } while (sent < checks.size());
-            log.debug("registered: service=\"{}\" checks={}", group, checks.size());
+            log.debug("synced to catalog: service=\"{}\" checks={}", group, checks.size());
         } catch (ApiException e) {
             SyncEntry unknown = wanted.unknown();
             acknowledged.put(
@@ -478,18 +564,25 @@ final class CatalogSync implements AutoCloseable {
                     || wanted.service() == null) {
                 throw e;
             }
-            // Somebody may have removed the service, which its checks need.
+            // The checks may have been rejected because another client deregistered their service.
+            // Retry with the service included.
             register(group, SyncEntry.NOTHING, wanted);
         }
     }
 
     /**
-     * The service's own token has no right on the node, whose data goes before it. If the agent has
-     * none either, the service only needs the node to be there: the leader adds members.
+     * Sends one registration request.
+     *
+     * <p>A service token may lack write permission on the node, so changed node data is first sent
+     * separately with the agent's token. If that is denied, the service is still registered,
+     * because it only requires that the node exists and the leader registers every gossip member.
+     *
+     * @param secret the ACL token, or empty for the agent's token
      */
     private void call(String secret, @Nullable NodeService service, List<HealthCheck> checks) {
         Node node = localTables.node();
-        // Results of checks count whatever the servers think of the node.
+        // Send check updates without the node data, so that they succeed even if the node update
+        // is rejected.
         boolean onlyResults = service == null && !checks.isEmpty();
         boolean withNode = isNodeBehind() && !onlyResults;
         if (withNode && !secret.isEmpty()) {
@@ -499,7 +592,7 @@ final class CatalogSync implements AutoCloseable {
                 if (e.kind() != ApiException.Kind.FORBIDDEN) {
                     throw e;
                 }
-                log.warn("the agent may not change its node: error=\"{}\"", e.text());
+                log.warn("permission denied to update node in catalog: error=\"{}\"", e.text());
             }
             withNode = false;
         }

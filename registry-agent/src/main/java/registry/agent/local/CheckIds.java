@@ -5,11 +5,17 @@ import java.util.List;
 import registry.agent.check.CheckDefinition;
 import registry.agent.config.ServiceDefinition;
 
-/** Names that checks have when their definition gives none. Source: Consul 1.9.8 */
+/**
+ * The default IDs and names for checks whose definitions omit them. The defaults match Consul
+ * 1.9.8.
+ */
 final class CheckIds {
     private CheckIds() {}
 
-    /** The checks of a service, with ids, names and the service they belong to. */
+    /**
+     * Returns the checks of a service with their default IDs and names and the service ID filled
+     * in.
+     */
     static List<CheckDefinition> ofService(ServiceDefinition service) {
         List<CheckDefinition> named = new ArrayList<>();
         boolean several = service.checks().size() > 1;
@@ -27,19 +33,28 @@ final class CheckIds {
         return named;
     }
 
-    /** A check on its own: its id defaults to its name. */
+    /**
+     * Returns a standalone check with defaults applied: the ID defaults to the name, and the name
+     * to the ID.
+     */
     static CheckDefinition named(CheckDefinition check) {
         String id = check.id().isEmpty() ? check.name() : check.id();
         return check.withIdentity(
                 id, check.name().isEmpty() ? id : check.name(), check.serviceId());
     }
 
-    /** The ID of a check whose own ID is used by another service's check. */
+    /**
+     * Returns {@code ID@SERVICE} (or {@code ID@node}), the ID to use if the check's ID is taken by
+     * a check of another service.
+     */
     static String distinct(CheckDefinition check) {
         return check.id() + ownSuffix(check);
     }
 
-    /** The id before {@link #distinct} changed it. */
+    /**
+     * Returns the ID from the original definition, without the suffix that {@link #qualifiedId}
+     * adds.
+     */
     static String definedAs(CheckDefinition check) {
         String suffix = ownSuffix(check);
         return check.id().endsWith(suffix)

@@ -22,7 +22,10 @@ import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.server.rpc.FieldLimits;
 
-/** Takes up what files define, at the start and at a reload, and what the database kept. */
+/**
+ * The loader for service and check definitions. At startup it loads the configuration files and the
+ * stored API registrations. On reload it applies the changes in the files.
+ */
 record DefinitionLoader(
         Checks config,
         LocalTables localTables,
@@ -42,7 +45,8 @@ record DefinitionLoader(
         }
         for (ServiceDefinition service : stored.services()) {
             if (localTables.serviceEntry(service.id()) == null) {
-                // Its checks have rows of their own, and ids already.
+                // The checks of a stored service are stored separately, with their IDs already
+                // assigned.
                 created.addAll(put(service, List.of(), Source.API));
             } else {
                 changes.deleteService(service.id());
@@ -73,7 +77,8 @@ record DefinitionLoader(
             left.remove(LocalTables.group(check.id()));
             LocalStore.Result result = stored.results().get(LocalTables.group(check.id()));
             if (stored.resultsLost() && check.isTtl()) {
-                // The initial status of the definition could revive an instance that had failed.
+                // Start as critical, because the definition's initial status could mark a failed
+                // instance as healthy.
                 result =
                         new LocalStore.Result(
                                 HealthCheck.CRITICAL, RESULT_LOST, timers.now().toEpochMilli(), 0);
@@ -94,7 +99,10 @@ record DefinitionLoader(
         return localTables.putService(service, checks, source, false, false).created();
     }
 
-    /** A check continues in its last state, except a TTL check whose deadline has passed. */
+    /**
+     * Restores the last stored result of a check. A TTL check whose deadline has passed becomes
+     * critical.
+     */
     private void restore(LocalCheck check, LocalStore.@Nullable Result before) {
         check.restored = true;
         if (before == null) {
@@ -186,7 +194,7 @@ record DefinitionLoader(
     }
 
     /**
-     * Checks whether a check may be registered. A definition from a file is not checked against the
+     * Validates a check before registration. A definition from a file is not checked against the
      * {@link FieldLimits}: the servers reject it later, and the agent's other services still work.
      *
      * @throws ApiException REFUSED for a script check that is not allowed from this source;
@@ -209,7 +217,10 @@ record DefinitionLoader(
         }
     }
 
-    /** A check on its own may belong to a service of a file, or to one that the API registered. */
+    /**
+     * Verifies that each standalone check refers to a service from a file or from the API, if it
+     * refers to one.
+     */
     private void requireServices(Definitions files) {
         Set<String> known = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
         files.services().forEach(service -> known.add(service.id()));

@@ -11,40 +11,46 @@ import registry.agent.check.Timers;
 import registry.agent.check.TtlCheck;
 import registry.api.HealthCheck;
 
-/** A check of this node with its state. Guarded by {@link LocalTables}. */
+/**
+ * A local check and its runtime state. Mutable fields are guarded by the {@link LocalTables} lock.
+ */
 final class LocalCheck {
     final CheckDefinition definition;
     final LocalState.Source source;
 
-    /** Part of its service's definition, not added on its own. */
+    /** Whether the check is part of its service's definition, as opposed to a standalone check. */
     final boolean listed;
 
     HealthCheck view;
 
-    /** Null before the check runs, and for maintenance, which has nothing to run. */
+    /**
+     * The running job. Null before the check starts, and for maintenance checks and local aliases.
+     */
     CheckScheduler.@Nullable Job job;
 
     @Nullable TtlCheck ttl;
 
-    /** Sends a changed output that the catalogue does not get at once. */
+    /** The timer that syncs a deferred output change to the catalog. */
     Timers.@Nullable Timer deferred;
 
-    /** The output that the catalogue keeps until then; null when it gets the present one. */
+    /** The previous output, which the catalog keeps while an update is deferred; otherwise null. */
     @Nullable String deferredOutput;
 
     boolean removed;
 
-    /** False while the state is only what the definition began with. */
+    /**
+     * Whether the check has a result, as opposed to only the initial status from its definition.
+     */
     boolean hasResult;
 
-    /** True from the agent's start until the first new result. */
+    /** Whether the check was loaded at startup and has not produced a result since. */
     boolean restored;
 
     long resultMillis;
     boolean isCritical;
     long criticalSinceNanos;
 
-    /** The end of a TTL as the database has it. */
+    /** The TTL deadline that was last written to the database, in epoch milliseconds. */
     long storedDeadlineMillis;
 
     LocalCheck(
@@ -58,7 +64,7 @@ final class LocalCheck {
         this.view = view;
     }
 
-    /** Continues in the state of a check with the same ID. */
+    /** Copies the state of the check that this one replaces. */
     void continueAs(LocalCheck old) {
         HealthCheck last = old.view;
         view = ServiceMapper.withResult(view, last.status(), last.since(), last.output());
@@ -69,14 +75,14 @@ final class LocalCheck {
         criticalSinceNanos = old.criticalSinceNanos;
     }
 
-    /** It runs from now on; false if it was removed meanwhile. */
+    /** Records the running job. Returns false if the check has been removed in the meantime. */
     boolean start(CheckScheduler.Job running) {
         job = running;
         ttl = running instanceof TtlCheck silence ? silence : null;
         return !removed;
     }
 
-    /** What has to be stopped; null if it does not run. */
+    /** Cancels the deferred output sync and returns the job that the caller must stop, or null. */
     CheckScheduler.@Nullable Job stop() {
         if (deferred != null) {
             deferred.cancel();
@@ -84,12 +90,19 @@ final class LocalCheck {
         return job;
     }
 
-    /** How long it has been critical; 0 if it is not. */
+    /** Returns how long the check has been critical, or 0 if it is not critical. */
     long criticalNanos(long now) {
         return isCritical ? now - criticalSinceNanos : 0;
     }
 
-    /** What a result has changed; an old row is worth writing though nothing has. */
+    /**
+     * The changes caused by a check result.
+     *
+     * @param before the previous status
+     * @param first whether this is the check's first result
+     * @param rowIsOld whether the stored TTL deadline must be refreshed even if nothing else
+     *     changed
+     */
     record Update(
             String before,
             String status,
@@ -114,7 +127,13 @@ final class LocalCheck {
                 && since.toEpochMilli() > resultMillis;
     }
 
-    /** Takes up a result; null when it comes too late to count. */
+    /**
+     * Applies a check result.
+     *
+     * @param isTtlUpdate whether the result resets the TTL
+     * @return the changes, or null if the result is obsolete because the check was removed or its
+     *     TTL was reset after it expired
+     */
     @Nullable Update updateStatus(String status, String output, boolean isReport, Timers timers) {
         if (removed || ttl != null && !isReport && !ttl.isExpired()) {
             return null;
@@ -143,12 +162,12 @@ final class LocalCheck {
         return new Update(before.status(), status, first, newStatus, newOutput, isRowOld());
     }
 
-    /** As exact as the API tells it. */
+    /** Returns the current time at the millisecond precision of the API. */
     static Instant now(Timers timers) {
         return timers.now().truncatedTo(ChronoUnit.MILLIS);
     }
 
-    /** As the catalogue has to have it. */
+    /** Returns the check as it should appear in the catalog, without a deferred output change. */
     HealthCheck registered() {
         String output = deferredOutput;
         return output == null ? view : view.with(c -> c.output = output);
@@ -163,7 +182,7 @@ final class LocalCheck {
                 view.status(), view.output(), resultMillis, storedDeadlineMillis);
     }
 
-    /** Whether the end of a TTL is worth writing: it may be a little behind in the database. */
+    /** Returns whether the stored TTL deadline lags by more than {@link #deadlineSlack}. */
     private boolean isRowOld() {
         Duration silence = definition.ttl();
         return ttl != null
@@ -172,7 +191,10 @@ final class LocalCheck {
                         > deadlineSlack(silence);
     }
 
-    /** How much later than stored a TTL check's deadline may really be. */
+    /**
+     * Returns how far the stored deadline of a TTL check may lag behind the real one, in
+     * milliseconds.
+     */
     static long deadlineSlack(Duration ttl) {
         return Math.max(1_000, ttl.toMillis() / 4);
     }
@@ -185,7 +207,9 @@ final class LocalCheck {
         return LocalTables.group(definition.serviceId());
     }
 
-    /** Whether it belongs to that service; empty for the node. */
+    /**
+     * Returns whether the check belongs to the given service, or to the node if the ID is empty.
+     */
     boolean isOf(String serviceId) {
         return definition.serviceId().equalsIgnoreCase(serviceId);
     }

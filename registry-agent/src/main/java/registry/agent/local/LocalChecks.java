@@ -32,7 +32,10 @@ import registry.rpc.acl.Permission;
 final class LocalChecks implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(LocalChecks.class);
 
-    /** Aliases may follow aliases; those that go in circles are left alone after so many steps. */
+    /**
+     * The limit on evaluation passes over chained aliases, which prevents an endless loop on a
+     * cycle.
+     */
     private static final int MAX_ALIAS_STEPS = 16;
 
     private final String node;
@@ -78,13 +81,14 @@ final class LocalChecks implements AutoCloseable {
         discardOutput = discard;
     }
 
-    // Changes of definitions
+    // Definition changes
 
     /**
-     * Changes the tables, submits the change to the database, stops the removed checks and starts
+     * Updates the tables, submits the change to the database, stops the removed checks and starts
      * the new ones.
      *
-     * @param change called under the lock of the tables; returns null if there is nothing to change
+     * @param change called under the {@link LocalTables} lock; returns null if there is nothing to
+     *     change
      * @param serviceRows adds the rows of the changed service, if any
      * @return the argument for {@link LocalStore#sync}, or null if nothing was changed
      */
@@ -100,8 +104,8 @@ final class LocalChecks implements AutoCloseable {
             if (swap == null) {
                 return null;
             }
-            // Under the lock, or anti-entropy could send the change first and it would be sent
-            // twice.
+            // Invalidate under the lock. Otherwise anti-entropy could push the change first, and
+            // it would be sent twice.
             catalogSync.forget(swap.touched());
             addCheckRows(swap, changes);
             submitted = changes.submit();
@@ -131,17 +135,17 @@ final class LocalChecks implements AutoCloseable {
         }
     }
 
-    /** Starts looking after a check that is in the tables. */
+    /** Starts running a check that has been added to the tables. */
     void begin(LocalCheck check) {
         String definedAs = CheckIds.definedAs(check.definition);
         if (!definedAs.equals(check.id())) {
             log.warn(
-                    "another service has a check with the same id, so this one got its own: check={} id={}",
+                    "duplicate check ID, registered under a qualified ID: check={} id={}",
                     definedAs,
                     check.id());
         }
         if (check.definition.type().isEmpty() || check.isLocalAlias(node)) {
-            // Maintenance, for instance, has nothing to run.
+            // Maintenance checks and local aliases have no job to run.
             return;
         }
         CheckScheduler.Job job;
@@ -165,8 +169,8 @@ final class LocalChecks implements AutoCloseable {
     }
 
     /**
-     * A check that is registered again keeps its state. Whoever registers it may have just started
-     * the service, so a new result is due soon, and a TTL begins again.
+     * Runs a re-registered check immediately, or resets its TTL. The check keeps its state, but the
+     * service may have just been restarted.
      */
     private void beginAgain(LocalCheck check) {
         CheckScheduler.Job job = localTables.with(() -> check.job);
@@ -184,9 +188,9 @@ final class LocalChecks implements AutoCloseable {
         }
     }
 
-    // Results
+    // Check results
 
-    /** A TTL check was silent for too long. Called on the timer thread. */
+    /** Marks a TTL check as critical after its TTL has expired. Called on the timer thread. */
     private void expire(LocalCheck check) {
         Thread.startVirtualThread(() -> {
             HealthCheck view = localTables.with(() -> check.view);
@@ -198,9 +202,9 @@ final class LocalChecks implements AutoCloseable {
     }
 
     /**
-     * A report for a TTL check, which restarts its TTL. The text is cut to the check's limit.
+     * Applies a TTL update and resets the TTL. The output is truncated to the check's size limit.
      *
-     * @return whether it has changed the state or the output
+     * @return whether the status or the output changed
      */
     boolean updateTtl(LocalCheck check, CheckResult reported) {
         return updateStatus(check, cut(check, reported), true);
@@ -208,8 +212,8 @@ final class LocalChecks implements AutoCloseable {
 
     /**
      * Restores failures that reached the catalog but not the disk before the last restart, for
-     * example because of a power cut or a hung disk. Otherwise anti-entropy would overwrite them
-     * with the older stored result.
+     * example because of a power failure or a hung disk. Otherwise anti-entropy would overwrite
+     * them with the older stored result.
      */
     void restoreFailures(List<HealthCheck> inCatalog) {
         for (HealthCheck known : inCatalog) {
@@ -231,21 +235,23 @@ final class LocalChecks implements AutoCloseable {
     }
 
     /**
-     * Applies a result. A new status is sent to the catalog immediately, and new output alone is
-     * sent after {@code check_update_interval}.
+     * Applies a result. A status change is synced to the catalog immediately. A change to the
+     * output alone is deferred by about {@code check_update_interval}.
      *
-     * @param found called under the lock of the tables; returns null if there is no result
+     * @param newResult called under the {@link LocalTables} lock; returns null if there is no
+     *     result
      * @return whether the status or the output changed
      */
     private boolean update(
             LocalCheck check, Supplier<@Nullable CheckResult> found, boolean isReport) {
         LocalCheck.Update update;
+        String output;
         synchronized (localTables) {
             CheckResult result = found.get();
             if (result == null || closed) {
                 return false;
             }
-            String output = discardOutput ? "" : result.output();
+            output = discardOutput ? "" : result.output();
             update = check.updateStatus(result.status(), output, isReport, timers);
             if (update != null && update.needsWrite()) {
                 LocalStore.Changes changes = store.changes();
@@ -257,11 +263,20 @@ final class LocalChecks implements AutoCloseable {
             return false;
         }
         if (update.first() || update.newStatus()) {
-            log.info(
-                    "check is now {}: check={} before={}",
-                    update.status(),
-                    check.id(),
-                    update.first() ? "none" : update.before());
+            String previous = update.first() ? "none" : update.before();
+            if (update.status().equals(HealthCheck.CRITICAL)) {
+                log.warn(
+                        "check is now critical: check={} previous={} output=\"{}\"",
+                        check.id(),
+                        previous,
+                        output.strip().replaceAll("[\\s\\p{Cntrl}]+", " "));
+            } else {
+                log.info(
+                        "check is now {}: check={} previous={}",
+                        update.status(),
+                        check.id(),
+                        previous);
+            }
         }
         if (update.newStatus()) {
             catalogSync.sendSoon(check.group());
@@ -271,14 +286,18 @@ final class LocalChecks implements AutoCloseable {
         return update.newStatus() || update.newOutput();
     }
 
-    /** The first output is sent at once: the catalogue does not say yet why the check fails. */
+    /**
+     * Schedules the sync of an output change. The first output is not deferred, because the catalog
+     * does not yet show why the check is failing.
+     */
     private void sendOutput(LocalCheck check, boolean first) {
         Duration interval = config.updateInterval();
         if (first || interval.isZero()) {
             outputIsDue(check);
             return;
         }
-        // Half to one and a half of it, so that many checks with chatty outputs are spread.
+        // Add jitter of 50% in either direction to spread the updates of checks whose output
+        // changes often.
         Duration delay =
                 interval.dividedBy(2).plusNanos(random.nextLong(Math.max(1, interval.toNanos())));
         synchronized (localTables) {
@@ -296,7 +315,7 @@ final class LocalChecks implements AutoCloseable {
         catalogSync.sendSoon(check.group());
     }
 
-    /** Lets aliases of this node's services see what has changed; aliases of aliases too. */
+    /** Re-evaluates the aliases of local services, including aliases of aliases. */
     void followAliases() {
         boolean changes = true;
         for (int step = 0; changes && step < MAX_ALIAS_STEPS; step++) {
@@ -321,7 +340,10 @@ final class LocalChecks implements AutoCloseable {
         return new CheckResult(result.status(), output);
     }
 
-    /** The beginning of a text that is too long, and how long it was. Source: Consul 1.9.8 */
+    /**
+     * Truncates text to {@code maxBytes} of UTF-8 and appends the original size, in the format of
+     * Consul 1.9.8.
+     */
     private static String head(String text, int maxBytes) {
         if (text.length() * 3L <= maxBytes) {
             return text;
@@ -339,7 +361,10 @@ final class LocalChecks implements AutoCloseable {
                         new String(bytes, 0, end, StandardCharsets.UTF_8), maxBytes, bytes.length);
     }
 
-    /** Stops all checks, and those that would begin later. What they still report is dropped. */
+    /**
+     * Stops all checks, including any that start later. Results that arrive afterward are
+     * discarded.
+     */
     @Override
     public void close() {
         closed = true;

@@ -7,17 +7,17 @@ import registry.api.AgentService;
 import registry.api.json.Json;
 import registry.common.util.Sha256;
 
-/** A service of this node. Guarded by {@link LocalTables}. */
+/** A service registered on this node. Mutable state is guarded by the {@link LocalTables} lock. */
 final class LocalService {
     final ServiceDefinition definition;
     final LocalState.Source source;
 
-    /** Ids of its checks, listed in its definition or added later. */
+    /** The IDs of the service's checks, both embedded in its definition and standalone. */
     final TreeSet<String> checkIds = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
 
     /**
-     * The service as the agent shows it. Its tags may come from the catalogue when the definition
-     * allows others to override them.
+     * The service as the agent API returns it. With {@code enable_tag_override}, the tags may come
+     * from the catalog.
      */
     AgentService view;
 
@@ -29,7 +29,7 @@ final class LocalService {
         this.view = ServiceMapper.agentService(definition, datacenter);
     }
 
-    /** With a hash that changes when anything of it does, and is the same after a restart. */
+    /** Returns the service with its content hash, which is stable across restarts. */
     AgentService hashed() {
         if (hashed == null) {
             String hash = Sha256.hex(Json.write(view), 8);

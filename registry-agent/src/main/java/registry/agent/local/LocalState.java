@@ -32,9 +32,11 @@ import registry.common.os.HeapMonitor;
 import registry.rpc.ServerClient;
 
 /**
- * The services and checks of this node with their results, stored in RocksDB. Safe for any thread:
- * {@link LocalTables} has the tables, {@link LocalChecks} carries out each change of them, and
- * {@link CatalogSync} takes it to the catalogue.
+ * The services and checks of this node and their results, persisted in RocksDB.
+ *
+ * <p>{@link LocalTables} holds the state in memory, {@link LocalChecks} applies changes and runs
+ * the checks, and {@link CatalogSync} syncs the state to the catalog. Methods that access services
+ * or checks block until {@link #load} has completed. This class is thread-safe.
  */
 public final class LocalState implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(LocalState.class);
@@ -43,8 +45,8 @@ public final class LocalState implements AutoCloseable {
     private static final Duration MIN_REAP_AFTER = Duration.ofMinutes(1);
 
     /**
-     * Where a definition came from: a file's wins over the API's of the same id, and is forgotten
-     * when the file forgets it.
+     * The origin of a definition. At startup and on reload, a definition from a file replaces an
+     * API registration with the same ID. It is deregistered when it is removed from the file.
      */
     public enum Source {
         FILE,
@@ -61,15 +63,18 @@ public final class LocalState implements AutoCloseable {
     private final LocalChecks localChecks;
     private final DefinitionLoader loader;
 
-    /** Opens when all stored services and checks are loaded; earlier calls wait. */
+    /** The latch that blocks callers until all stored services and checks are loaded. */
     private final CountDownLatch loaded = new CountDownLatch(1);
 
     private volatile boolean closed;
 
     /**
-     * @param node as {@link AgentConfig#catalogNode}
-     * @param store outlives this; so do {@code serverClient} and {@code timers}
-     * @param serviceToken secret for services without a token; empty for that of the agent
+     * Creates an empty local state. The caller must keep {@code store}, {@code serverClient} and
+     * {@code timers} open until this object is closed.
+     *
+     * @param node this node, as returned by {@link AgentConfig#catalogNode}
+     * @param serviceToken returns the ACL token for services that define none, or an empty string
+     *     to use the agent's token
      */
     public LocalState(
             AgentConfig config,
@@ -106,29 +111,37 @@ public final class LocalState implements AutoCloseable {
                 new DefinitionLoader(config.checks(), localTables, store, localChecks, timers);
     }
 
-    /** The listener gets why the servers refuse what, by the ID of the service, "" for the node. */
+    /**
+     * Sets the listener for registrations that the servers reject. It receives the current reasons
+     * by lowercase service ID, with an empty key for the node.
+     */
     public void onRefusals(Consumer<Map<String, String>> listener) {
         catalogSync.onRefusals(listener);
     }
 
-    /** Limits the output of alias checks registered through the API. Call before {@link #start}. */
+    /**
+     * Applies ACLs to the output of alias checks registered through the API. Call before {@link
+     * #start}.
+     */
     public void restrictAliases(AliasPermissions permissions) {
         localChecks.restrictAliases(permissions);
     }
 
-    /** {@link #load Loads}, then keeps the catalogue equal to what is here. Called once. */
+    /** Calls {@link #load} and then {@link #startSync}. Must be called at most once. */
     public void start(Definitions files) {
         load(files);
         startSync();
     }
 
-    /** Starts anti-entropy and the deregistration of critical services. Called once. */
+    /**
+     * Starts anti-entropy and the deregistration of critical services. Must be called at most once.
+     */
     public void startSync() {
         reapLater();
         catalogSync.start(localChecks::restoreFailures);
     }
 
-    /** Looks for services to deregister now and then, from an interval on. */
+    /** Schedules {@link #reap} to run periodically, starting one interval from now. */
     private void reapLater() {
         timers.after(
                 REAP_INTERVAL,
@@ -138,7 +151,10 @@ public final class LocalState implements AutoCloseable {
                 });
     }
 
-    /** Deregisters services that were critical for {@code deregister_critical_service_after}. */
+    /**
+     * Deregisters services that have been critical for longer than {@code
+     * deregister_critical_service_after}.
+     */
     private void reap() {
         for (LocalCheck check : localTables.allChecks()) {
             String service = check.definition.serviceId();
@@ -159,10 +175,11 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * Takes up what files define and what the API registered before the last stop, with the results
-     * they had, and starts the checks. All other methods wait for it.
+     * Loads the definitions from the configuration files and the stored API registrations, restores
+     * their last results, and starts the checks.
      *
-     * @throws ApiException REFUSED when a definition of a file is not possible here
+     * @throws ApiException REFUSED if a definition from a file is invalid or not allowed on this
+     *     agent
      */
     public void load(Definitions files) {
         loader.load(files);
@@ -171,10 +188,11 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * Applies the definitions of files. An unchanged definition is not touched and keeps its state.
-     * Nothing changes when this throws.
+     * Applies reloaded configuration files. A service or check whose definition is unchanged keeps
+     * its state.
      *
-     * @throws ApiException REFUSED when a definition is not allowed here
+     * @throws ApiException REFUSED if a definition is invalid or not allowed on this agent, in
+     *     which case nothing is changed
      */
     public void reload(Definitions files) {
         awaitLoaded();
@@ -187,7 +205,7 @@ public final class LocalState implements AutoCloseable {
         catalogSync.sendSoon();
     }
 
-    /** Applies from the next result on; stored output stays. */
+    /** Sets whether check output is discarded. Takes effect with each check's next result. */
     public void discardCheckOutput(boolean discard) {
         localChecks.discardOutput(discard);
     }
@@ -208,29 +226,38 @@ public final class LocalState implements AutoCloseable {
                 .map(service -> service.definition.name());
     }
 
-    /** Calls back on the thread that made a change, until what is answered is run. */
+    /**
+     * Registers a listener that runs on the modifying thread after each change to the
+     * registrations.
+     *
+     * @return an action that removes the listener
+     */
     public Runnable watchServices(Runnable changed) {
         return localTables.watch(changed);
     }
 
-    /** All checks by id, as the catalogue shows them; indexes 0. */
+    /** Returns all checks by ID, in their catalog form with Raft indexes of 0. */
     public SortedMap<String, HealthCheck> checks() {
         awaitLoaded();
         return localTables.checks();
     }
 
-    /** The checks that count for a service: those of the node first, then its own. */
+    /**
+     * Returns the checks that determine a service's health: the node-level checks, then its own.
+     */
     public List<HealthCheck> checksOf(String serviceId) {
         awaitLoaded();
         return localTables.checksOf(serviceId);
     }
 
     /**
-     * Adds or replaces a service with its checks, durably, then pushes it to the catalogue before
-     * it returns (a failed push is only logged: anti-entropy repeats it).
+     * Adds or replaces a service and its checks. Blocks until the change is durable and has been
+     * pushed to the catalog. A failed push is not reported to the caller; anti-entropy retries it.
      *
-     * @param replaceExistingChecks removes checks of the service that the definition does not list
-     * @throws ApiException REFUSED when it has a script check, and the API may not register one
+     * @param replaceExistingChecks whether to remove the service's checks that the definition does
+     *     not list
+     * @throws ApiException REFUSED if the service has a script check that is not allowed, or the
+     *     heap is nearly full; BAD_REQUEST if a limit is exceeded
      */
     public void addService(ServiceDefinition definition, boolean replaceExistingChecks) {
         awaitLoaded();
@@ -248,7 +275,7 @@ public final class LocalState implements AutoCloseable {
                 changes -> changes.putService(definition));
     }
 
-    /** Removes a service and its checks; false when there is none. */
+    /** Removes a service and its checks. Returns false if the service does not exist. */
     public boolean removeService(String id) {
         awaitLoaded();
         return change(
@@ -256,8 +283,11 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * @throws ApiException NOT_FOUND {@code ServiceID "x" does not exist}; REFUSED a script check
-     *     that is not allowed
+     * Adds or replaces a standalone check. Blocks like {@link #addService}.
+     *
+     * @throws ApiException NOT_FOUND if the check's service does not exist; REFUSED for a script
+     *     check that is not allowed, or if the heap is nearly full; BAD_REQUEST if a limit is
+     *     exceeded
      */
     public void addCheck(CheckDefinition definition) {
         awaitLoaded();
@@ -273,17 +303,21 @@ public final class LocalState implements AutoCloseable {
         }
     }
 
-    /** Rejects a registration while seven eighths of the heap are in use. */
+    /** Rejects a registration if more than seven eighths of the heap are in use. */
     private static void requireHeap() {
         HeapMonitor heap = HeapMonitor.ofProcess();
         if (heap.checkExceeds(heap.max() / 8 * 7)) {
             throw ApiException.refused(
-                    "the agent's heap is too full for more services or checks: deregister some, or set %s",
+                    "cannot register more services or checks: the agent's heap is nearly "
+                            + "full; deregister some, or set %s",
                     HeapMonitor.setting(2 * heap.max()));
         }
     }
 
-    /** What a service has already stays. */
+    /**
+     * Rejects new checks that would exceed the per-service limit. Existing checks can always be
+     * updated.
+     */
     private void requireRoom(String serviceId, List<CheckDefinition> more) {
         LocalService service = localTables.serviceEntry(serviceId);
         long added =
@@ -299,7 +333,10 @@ public final class LocalState implements AutoCloseable {
         }
     }
 
-    /** The checks that an id stands for, in any case: more than one if services define the same. */
+    /**
+     * Returns the checks defined with the given ID, ignoring case. There is more than one if
+     * several services use the ID.
+     */
     public List<HealthCheck> checksNamed(String checkId) {
         awaitLoaded();
         return localTables.checksNamed(checkId);
@@ -310,7 +347,10 @@ public final class LocalState implements AutoCloseable {
         return !localTables.checksDefinedAs(checkId).isEmpty();
     }
 
-    /** Runs a check now instead of after its interval; false when it has none. */
+    /**
+     * Runs a check immediately. Returns false if the check does not exist or does not run on an
+     * interval.
+     */
     public boolean runCheck(String checkId) {
         awaitLoaded();
         LocalCheck check = localTables.checkEntry(checkId);
@@ -318,7 +358,7 @@ public final class LocalState implements AutoCloseable {
         return job != null && job.runNow();
     }
 
-    /** Removes a check; false when there is none. */
+    /** Removes a check. Returns false if the check does not exist. */
     public boolean removeCheck(String checkId) {
         awaitLoaded();
         List<LocalCheck> found = localTables.checksDefinedAs(checkId);
@@ -330,8 +370,10 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * Changes something of a service, or of the node if its id is empty; durable and, if servers
-     * take it, in the catalogue when this returns. False if there was nothing to change.
+     * Applies a change to a service, or to the node if {@code serviceId} is empty. Blocks until the
+     * change is durable and a push to the catalog has been attempted.
+     *
+     * @return false if there was nothing to change
      */
     private boolean change(
             String serviceId,
@@ -342,8 +384,8 @@ public final class LocalState implements AutoCloseable {
             return false;
         }
         if (!config.node().server()) {
-            // Sync in parallel with the RPC. On a server, syncing the Raft log also syncs this
-            // write.
+            // Run the fsync in parallel with the RPC. On a server, the fsync of the Raft log also
+            // covers this write.
             CompletableFuture.runAsync(() -> store.sync(submitted), Thread::startVirtualThread);
         }
         catalogSync.sendNow(LocalTables.group(serviceId));
@@ -352,11 +394,11 @@ public final class LocalState implements AutoCloseable {
     }
 
     /**
-     * Reports a TTL check. Output beyond the check's limit is cut. A new state is in the catalogue
-     * when this returns, unless no server leads.
+     * Updates a TTL check and resets its TTL. The output is truncated to the check's size limit. If
+     * a leader is known, blocks while a status change is pushed to the catalog.
      *
-     * @param status passing, warning or critical
-     * @throws ApiException REFUSED {@code CheckID "x" does not have associated TTL}
+     * @param status {@code passing}, {@code warning} or {@code critical}
+     * @throws ApiException REFUSED if there is no TTL check with this ID
      */
     public void updateTtl(String checkId, String status, String output) {
         awaitLoaded();
@@ -379,14 +421,17 @@ public final class LocalState implements AutoCloseable {
         }
     }
 
-    /** When two services have given a check the same ID, a report may mean either. */
+    /**
+     * Returns the TTL checks to update. If several services use the same check ID, an update
+     * applies to all of them.
+     */
     private List<LocalCheck> ttlChecks(String checkId) {
         return localTables.checksDefinedAs(checkId).stream().filter(LocalCheck::isTtl).toList();
     }
 
     /**
-     * No call may see or change half-loaded definitions: a registration would be taken for one from
-     * a file.
+     * Blocks until loading is complete, so that callers cannot see or modify partially loaded
+     * state. The loader would mistake a concurrent API registration for a definition from a file.
      */
     private void awaitLoaded() {
         try {
@@ -395,16 +440,21 @@ public final class LocalState implements AutoCloseable {
             Thread.currentThread().interrupt();
         }
         if (closed) {
-            throw new ApiException(ApiException.Kind.INTERNAL, "the agent is stopping");
+            throw new ApiException(ApiException.Kind.INTERNAL, "the agent is shutting down");
         }
     }
 
-    /** Stops registering anything in the catalogue: this node is about to be removed from it. */
+    /**
+     * Stops anti-entropy and waits for its thread to exit. Call this before the node leaves the
+     * cluster, so that it is not registered again.
+     */
     public void stopSync() throws InterruptedException {
         catalogSync.close();
     }
 
-    /** Ends checks and anti-entropy; the catalogue keeps what it has. */
+    /**
+     * Stops the checks and anti-entropy and flushes pending writes. Does not deregister anything.
+     */
     @Override
     public void close() throws InterruptedException {
         closed = true;

@@ -43,17 +43,22 @@ public final class LocalStore implements WatchStore {
     private static final byte[] NODE_ID = {'n'};
     private static final String RESULTS_LOST = "l";
 
-    /** The age at which an unfinished write is no longer waited for by a TTL update. */
+    /** The age after which a TTL update stops waiting for a pending write. */
     private static final Duration STALL_TIMEOUT = Duration.ofMillis(500);
 
     private static final List<String> STATUSES =
             List.of(HealthCheck.PASSING, HealthCheck.WARNING, HealthCheck.CRITICAL);
 
-    /** The last result of a check; only TTL checks have a deadline. */
+    /**
+     * The last result of a check. Times are in epoch milliseconds. Only TTL checks have a deadline.
+     */
     record Result(String status, String output, long timeMillis, long deadlineMillis) {
         private static final int HEAD = 17;
 
-        /** Status (1 byte, as in {@link #STATUSES}), both times (8 bytes each), output. */
+        /**
+         * Encodes the result: the index in {@link #STATUSES} (1 byte), the time and the deadline (8
+         * bytes each), and the output in UTF-8.
+         */
         byte[] toRow() {
             byte[] text = output.getBytes(StandardCharsets.UTF_8);
             return ByteBuffer.allocate(HEAD + text.length)
@@ -94,8 +99,8 @@ public final class LocalStore implements WatchStore {
     }
 
     /**
-     * The configured node id, else the one this node had before, else a new random one; durable
-     * when this returns.
+     * Returns the configured node ID, or else the stored one, or else a new random one. The ID is
+     * durable when this method returns.
      */
     public String nodeId(String configured) {
         byte[] stored = store.get(NodeStore.LOCAL, NODE_ID);
@@ -112,8 +117,8 @@ public final class LocalStore implements WatchStore {
     }
 
     /**
-     * Keeps what was registered over the API of another program, as if it had been here; durable
-     * when this returns. Before {@link #load}.
+     * Stores services and checks imported from Consul as API registrations, and blocks until they
+     * are durable. Must be called before {@link #load}.
      */
     public void adopt(List<ServiceDefinition> services, List<CheckDefinition> checks) {
         Changes changes = changes();
@@ -130,7 +135,10 @@ public final class LocalStore implements WatchStore {
         store.put(NodeStore.LOCAL, utf8(RESULTS_LOST), ByteArrays.NONE, true);
     }
 
-    /** The node id in copies of rows, when the database can't be read; empty when there is none. */
+    /**
+     * Returns the node ID from the row backups of an unreadable database, or an empty string if
+     * there is none.
+     */
     public static String nodeId(List<RowBackups.Row> copies) {
         return copies.stream()
                 .filter(row -> row.family().equals(NodeStore.LOCAL))
@@ -170,13 +178,13 @@ public final class LocalStore implements WatchStore {
             list.add(Json.read(value, type));
         } catch (UncheckedIOException e) {
             log.error(
-                    "a stored definition can't be read and is left out: id={} error={}",
+                    "skipped unreadable service or check definition in the database: id={} error={}",
                     id,
                     e.getMessage());
         }
     }
 
-    /** A set of changes that reach the database together. */
+    /** Returns an empty set of changes to be written atomically. */
     Changes changes() {
         return new Changes();
     }
@@ -191,7 +199,7 @@ public final class LocalStore implements WatchStore {
         buffer.flush();
     }
 
-    /** Like {@link #flush}, but gives up if the disk is stalled. */
+    /** Blocks until all submitted changes are written, but returns early if the disk is stalled. */
     void flushUnlessStalled() {
         buffer.flushUnlessStalled(STALL_TIMEOUT);
     }
@@ -268,7 +276,7 @@ public final class LocalStore implements WatchStore {
         }
     }
 
-    /** Writes a batch without syncing it and returns the database's sequence number. */
+    /** Writes a batch without an fsync and returns the database's sequence number. */
     private long write(Map<String, byte @Nullable []> rows) {
         // Services often register the same definition again. Skipping it saves an fsync.
         rows.entrySet().removeIf(row -> isStoredDefinition(utf8(row.getKey()), row.getValue()));
@@ -300,7 +308,7 @@ public final class LocalStore implements WatchStore {
                 && Arrays.equals(store.get(NodeStore.LOCAL, key), value);
     }
 
-    /** Whether a copy of the row is kept outside of the database. */
+    /** Returns whether the row is backed up outside the database. */
     private static boolean isCopied(byte[] key) {
         return key[0] == 's' || key[0] == 'c' || Arrays.equals(key, NODE_ID);
     }

@@ -28,14 +28,16 @@ import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
 
 /**
- * The tables of this node's services and checks. Every method holds the one lock, for memory only,
- * and returns to the caller what must be stopped, written, registered or reported afterwards.
+ * The in-memory tables of this node's services and checks, guarded by this object's lock. No I/O
+ * happens under the lock: a method that changes a definition returns a {@link ChangeSet}, and the
+ * caller starts and stops the checks and persists and syncs the change.
  *
- * <p>IDs are case-insensitive, as in the catalogue. A <em>group</em> is registered together: a
- * service with its checks, named by its ID in lower case, or the node's own checks, named "".
+ * <p>IDs are case-insensitive, as in the catalog. A <em>group</em> is the unit of anti-entropy. It
+ * is either a service with its checks, named by the lowercase service ID, or the node-level checks,
+ * named {@link #NODE}.
  */
 final class LocalTables {
-    /** The group of the node's own checks. */
+    /** The name of the group that holds the node-level checks. */
     static final String NODE = "";
 
     static final String SERVICE_CONSUL = "consul";
@@ -68,7 +70,13 @@ final class LocalTables {
         this.node = node;
     }
 
-    /** What a change took out of the tables and put into them, and what came again unchanged. */
+    /**
+     * The effects of a change to the tables.
+     *
+     * @param service the service that was added, replaced or removed, or null if only a check
+     *     changed
+     * @param again the checks that were registered again with an unchanged definition
+     */
     record ChangeSet(
             @Nullable LocalService service,
             List<LocalCheck> removed,
@@ -78,7 +86,7 @@ final class LocalTables {
             this(service, new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
         }
 
-        /** All that was touched, by group. */
+        /** Returns the affected service and checks, by group. */
         Map<String, SyncEntry> touched() {
             return SyncEntry.byGroup(
                     service == null ? List.of() : List.of(ServiceMapper.nodeService(service.view)),
@@ -93,7 +101,7 @@ final class LocalTables {
         return serviceId.toLowerCase(Locale.ROOT);
     }
 
-    // What is there
+    // Queries
 
     synchronized void node(Node changed) {
         node = changed;
@@ -109,7 +117,7 @@ final class LocalTables {
         return all;
     }
 
-    /** With its content hash; null when there is none. */
+    /** Returns a service with its content hash, or null if it does not exist. */
     synchronized @Nullable AgentService service(String id) {
         LocalService entry = services.get(id);
         return entry == null ? null : entry.hashed();
@@ -123,16 +131,19 @@ final class LocalTables {
         return checks.get(id);
     }
 
-    /** The checks that an id stands for, as the catalogue shows them. */
+    /** Returns the catalog form of the checks that {@link #checksDefinedAs} finds. */
     synchronized List<HealthCheck> checksNamed(String id) {
         return checksDefinedAs(id).stream().map(check -> check.view).toList();
     }
 
-    /** The check with that id, and those of other services that were defined with the same. */
+    /**
+     * Returns the check with the given ID and the checks of other services that were defined with
+     * that ID.
+     */
     synchronized List<LocalCheck> checksDefinedAs(String id) {
         List<LocalCheck> all = new ArrayList<>();
         Stream.ofNullable(checks.get(id)).forEach(all::add);
-        // The names that distinct() gives.
+        // Find the IDs that CheckIds.qualifiedId() generates.
         for (LocalCheck other : checks.subMap(id + "@", id + "@\uffff").values()) {
             if (CheckIds.definedAs(other.definition).equalsIgnoreCase(id)) {
                 all.add(other);
@@ -170,7 +181,10 @@ final class LocalTables {
         return aliases.isEmpty() ? List.of() : List.copyOf(aliases);
     }
 
-    /** Evaluates an alias of this node against all checks except itself. */
+    /**
+     * Evaluates a local alias check against the node-level checks and those of its target service,
+     * excluding the alias itself.
+     */
     synchronized CheckResult judge(LocalCheck alias, Predicate<Permission> hasPermission) {
         String service = alias.definition.aliasService();
         List<HealthCheck> others =
@@ -190,8 +204,8 @@ final class LocalTables {
     }
 
     /**
-     * Returns the secret with which an alias check reads its target. It is empty, which selects the
-     * agent's own token, only for checks from configuration files.
+     * Returns the ACL token with which an alias check reads its target. Only a check from a
+     * configuration file can get an empty token, which selects the agent's token.
      */
     String aliasToken(LocalCheck alias) {
         String own = alias.definition.token();
@@ -202,7 +216,9 @@ final class LocalTables {
         return defaultToken.isEmpty() ? ANONYMOUS_SECRET : defaultToken;
     }
 
-    /** Calls back after each change of a service's definition, until what is answered is run. */
+    /**
+     * Registers a listener for changes to the registrations, and returns an action that removes it.
+     */
     Runnable watch(Runnable changed) {
         Runnable own = changed::run;
         watchers.add(own);
@@ -213,12 +229,12 @@ final class LocalTables {
         watchers.forEach(Runnable::run);
     }
 
-    // Changes of definitions
+    // Definition changes
 
     /**
-     * The definition with an ID that no other service's check has. The catalogue identifies checks
-     * by their ID alone, and a check without a service uses its name as ID. The later one becomes
-     * {@code ID@SERVICE}.
+     * Returns the definition with an ID that no other service's check uses. Collisions occur
+     * because the catalog identifies a node's checks by ID alone and the ID defaults to the name.
+     * The check that is registered later gets the ID {@code ID@SERVICE}.
      */
     @GuardedBy("this")
     private CheckDefinition distinct(CheckDefinition definition) {
@@ -230,12 +246,13 @@ final class LocalTables {
     }
 
     /**
-     * Adds or replaces a service with the checks of its definition.
+     * Adds or replaces a service and the checks embedded in its definition.
      *
-     * @param definitions of its checks
-     * @param replace removes its other checks, but not its maintenance
-     * @param keep leaves unchanged checks alone, and removes listed ones that the definition no
-     *     longer has
+     * @param definitions the embedded checks, with IDs assigned
+     * @param replace whether to remove all other checks of the service, except its maintenance
+     *     check
+     * @param isReload whether to leave unchanged checks running undisturbed and to remove embedded
+     *     checks that are no longer in the definition
      */
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     synchronized ChangeSet putService(
@@ -272,7 +289,7 @@ final class LocalTables {
         return swap;
     }
 
-    /** Adds or replaces a check on its own; null when its service is not there. */
+    /** Adds or replaces a standalone check. Returns null if its service does not exist. */
     synchronized @Nullable ChangeSet putCheck(
             CheckDefinition definition, LocalState.Source source, boolean keep) {
         LocalService service = null;
@@ -344,7 +361,7 @@ final class LocalTables {
         return swap;
     }
 
-    /** Takes a check out of all tables. */
+    /** Removes a check from all tables. */
     @GuardedBy("this")
     private LocalCheck remove(LocalCheck entry) {
         checks.remove(entry.id());
@@ -362,19 +379,20 @@ final class LocalTables {
     private LocalCheck entry(String checkId) {
         LocalCheck entry = checks.get(checkId);
         if (entry == null) {
-            throw new IllegalStateException("check \"" + checkId + "\" is in one table only");
+            throw new IllegalStateException(
+                    "check \"" + checkId + "\" is referenced but missing from the check table");
         }
         return entry;
     }
 
-    // States of checks
+    // Check state and anti-entropy
 
-    /** Reads or changes something of a check, in memory alone. */
+    /** Runs {@code access} under the lock to read or modify a check. It must not perform I/O. */
     synchronized <T extends @Nullable Object> T with(Supplier<T> access) {
         return access.get();
     }
 
-    /** The secret with which a group is registered; empty for the agent's own token. */
+    /** Returns the ACL token used to register a group, or an empty string for the agent's token. */
     synchronized String token(String group) {
         LocalService service = services.get(group);
         if (service == null) {
@@ -384,7 +402,7 @@ final class LocalTables {
         return own.isEmpty() ? serviceToken.apply(service.source) : own;
     }
 
-    /** The groups of all services, and that of the node; the caller may change the set. */
+    /** Returns a new mutable set with the node's group and the groups of all services. */
     synchronized Set<String> groups() {
         Set<String> groups = new LinkedHashSet<>(Set.of(NODE));
         services.keySet().forEach(id -> groups.add(group(id)));
@@ -395,7 +413,7 @@ final class LocalTables {
         return group.equals(NODE) || services.containsKey(group);
     }
 
-    /** What the catalogue has to have of a group. */
+    /** Returns the state that the catalog should have for a group. */
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     synchronized SyncEntry wanted(String group) {
         LocalService service = services.get(group);
@@ -407,10 +425,12 @@ final class LocalTables {
     }
 
     /**
-     * Takes over what the catalogue knows better: since when a check has its status, and tags that
-     * others have changed where they may.
+     * Copies the values for which the catalog is authoritative: the time of each check's last
+     * status change and, with {@code enable_tag_override}, the service's tags. The tags are not
+     * copied while a local change to the service is waiting to be pushed.
      *
-     * @param acknowledged what it had before; null when nobody has asked since the start
+     * @param acknowledged the last acknowledged state, or null if there is none since startup
+     * @param remote the group's current state in the catalog
      */
     synchronized void adopt(String group, @Nullable SyncEntry acknowledged, SyncEntry theirs) {
         for (HealthCheck known : theirs.checks().values()) {

@@ -8,19 +8,26 @@ import registry.api.HealthCheck;
 import registry.api.json.Json;
 
 /**
- * Maintenance of the node or of a service: a check that is critical as long as it is there. To
- * enable it twice keeps the first reason.
+ * Maintenance mode for the node or a service, implemented as a check that is always critical.
+ * Enabling it is idempotent and keeps the original reason.
  */
 public record MaintenanceMode(LocalState local) {
     private static final String NO_REASON =
             "Maintenance mode is enabled for this %s, but no reason was provided. This is a default message.";
 
-    /** Without a reason it has Consul's default text. */
+    /**
+     * Enables or disables node maintenance. An empty reason is replaced by Consul's default
+     * message.
+     */
     public void ofNode(boolean enable, String reason) {
         set(enable, HealthCheck.NODE_MAINTENANCE, "Node", reason, "");
     }
 
-    /** Throws NOT_FOUND {@code No service registered with ID "x"}. */
+    /**
+     * Enables or disables maintenance for a service.
+     *
+     * @throws ApiException NOT_FOUND if the service does not exist
+     */
     public void ofService(String serviceId, boolean enable, String reason) {
         String id =
                 local.service(serviceId)

@@ -16,7 +16,9 @@ import registry.api.json.GoDuration;
 import registry.api.json.Json;
 import registry.common.net.IpAddresses;
 
-/** Converts definitions to the forms of the agent's API and of the catalogue. */
+/**
+ * Conversions from service and check definitions to their agent API and catalog representations.
+ */
 final class ServiceMapper {
     private ServiceMapper() {}
 
@@ -41,8 +43,8 @@ final class ServiceMapper {
     }
 
     /**
-     * The definition's tagged addresses, and those that an IP as its address stands for where they
-     * are absent. Source: Consul 1.9.8
+     * Returns the tagged addresses of a service. If its address is an IP address, adds it as the
+     * default LAN and WAN address for that IP version, as Consul 1.9.8 does.
      */
     private static SortedMap<String, ServiceAddress> taggedAddresses(ServiceDefinition service) {
         SortedMap<String, ServiceAddress> all = new TreeMap<>(service.taggedAddresses());
@@ -55,7 +57,7 @@ final class ServiceMapper {
         return all;
     }
 
-    /** As it is registered in the catalogue; indexes 0. */
+    /** Returns the catalog form of a service, with Raft indexes of 0. */
     static NodeService nodeService(AgentService s) {
         return new NodeService(
                 s.kind(),
@@ -84,7 +86,7 @@ final class ServiceMapper {
         return map == null || map.isEmpty() ? null : map;
     }
 
-    /** A check without a result, as the API shows it. */
+    /** Returns the API form of a check that has no result yet. */
     static HealthCheck healthCheck(
             CheckDefinition check, String node, @Nullable AgentService service) {
         HealthCheck own =
@@ -114,7 +116,7 @@ final class ServiceMapper {
         });
     }
 
-    /** With what a check shows of its service. */
+    /** Returns a copy of the check with the ID, name and tags of its service. */
     static HealthCheck withService(HealthCheck check, AgentService service) {
         return check.with(c -> {
             c.serviceId = service.id();

@@ -2,7 +2,7 @@ package registry.agent.local;
 
 import java.util.stream.Stream;
 
-/** An object to lock for each group of {@link LocalTables}; a few groups share one. */
+/** A fixed pool of locks for the groups of {@link LocalTables}. Several groups may share a lock. */
 final class StripedLocks {
     private final Object[] locks = Stream.generate(Object::new).limit(1024).toArray();
 

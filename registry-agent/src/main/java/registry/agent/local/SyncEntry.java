@@ -10,8 +10,8 @@ import registry.api.HealthCheck;
 import registry.api.NodeService;
 
 /**
- * A service with its checks, or the node's own checks: as this node wants them in the catalogue, or
- * as the catalogue has them. Indexes are 0.
+ * The desired or actual catalog state of one group: a service with its checks, or the node-level
+ * checks. Raft indexes are set to 0 so that entries can be compared.
  */
 record SyncEntry(@Nullable NodeService service, SortedMap<String, HealthCheck> checks) {
     static final SyncEntry NOTHING = of(null, List.of());
@@ -22,7 +22,7 @@ record SyncEntry(@Nullable NodeService service, SortedMap<String, HealthCheck> c
         return new SyncEntry(service, byId);
     }
 
-    /** What the catalogue has of a node, by group; without serfHealth, which the leader owns. */
+    /** Groups a node's services and checks. Omits {@code serfHealth}, which the leader manages. */
     static Map<String, SyncEntry> byGroup(List<NodeService> services, HealthCheck... checks) {
         var groups = new TreeMap<String, SyncEntry>();
         for (NodeService service : services) {
@@ -39,26 +39,29 @@ record SyncEntry(@Nullable NodeService service, SortedMap<String, HealthCheck> c
         return groups;
     }
 
-    /** Both; of what both have that of {@code other}. */
+    /** Returns the union of both entries. On a conflict, {@code other} takes precedence. */
     SyncEntry with(SyncEntry other) {
         var both = new TreeMap<>(checks);
         both.putAll(other.checks);
         return new SyncEntry(other.service == null ? service : other.service, both);
     }
 
-    /** The service, unless {@code other} has the same. */
+    /** Returns the service, or null if there is none or {@code other} has an equal one. */
     @Nullable NodeService serviceNotIn(SyncEntry other) {
         return Objects.equals(service, other.service) ? null : service;
     }
 
-    /** The checks of which {@code other} does not have the same. */
+    /** Returns the checks that are missing from {@code other} or differ there. */
     List<HealthCheck> checksNotIn(SyncEntry other) {
         return checks.values().stream()
                 .filter(check -> !check.equals(other.checks.get(check.checkId())))
                 .toList();
     }
 
-    /** The same IDs with nothing else, for entries of which nobody knows what the servers have. */
+    /**
+     * Returns a placeholder with only the IDs, for a group whose state on the servers is unknown.
+     * It differs from any real entry, which forces the next push.
+     */
     SyncEntry unknown() {
         return of(
                 service == null ? null : NodeService.of(service.id(), "", List.of(), null, 0),

@@ -1,4 +1,7 @@
-/** The services and checks that this node owns, and how they reach the catalogue. */
+/**
+ * The services and checks registered on this agent, their persistence, and anti-entropy with the
+ * catalog.
+ */
 @NullMarked
 package registry.agent.local;
 
