@@ -69,7 +69,7 @@ public final class Agent implements AgentControl, AutoCloseable {
     private final Shutdown shutdown;
     private final Closer closer = new Closer();
     private final Metrics metrics;
-    private final NodeStorage data;
+    private final NodeStorage storage;
     private final ClusterComponents cluster;
     private final @Nullable SnapshotScheduler snapshots;
     private final LocalState local;
@@ -85,7 +85,7 @@ public final class Agent implements AgentControl, AutoCloseable {
 
     private final @Nullable WatchRunner watches;
     private final @Nullable ConfigWatcher configWatcher;
-    private final ConfigReloader reload;
+    private final ConfigReloader reloader;
 
     /**
      * Runs an agent and blocks until it shuts down.
@@ -108,13 +108,13 @@ public final class Agent implements AgentControl, AutoCloseable {
         try (var status = new SystemdStatus(systemd);
                 var agent = new Agent(sources, loaded, status, shutdown)) {
             signals.installShutdownHandlers(shutdown, config.process());
-            Banner.print(System.out, config, agent.node(), agent.data.keyring.isOn());
+            Banner.print(System.out, config, agent.node(), agent.storage.keyring.isOn());
             AgentLog.configure(config.log());
             loaded.warnings().forEach(warning -> log.warn("{}", warning));
             loaded.errors().forEach(error -> log.error("{}", error));
             agent.start();
             signals.started(
-                    () -> agent.reloadBecause("caught signal: signal=hangup"), agent.metrics::log);
+                    () -> agent.reloadAndLog("caught signal: signal=hangup"), agent.metrics::log);
             boolean gracefully = shutdown.await();
             status.stopping();
             if (gracefully) {
@@ -148,35 +148,35 @@ public final class Agent implements AgentControl, AutoCloseable {
         try {
             writePidFile();
             TransportTls tls = config.rpcTls().isUsed() ? new TransportTls(config.rpcTls()) : null;
-            data = new NodeStorage(config, tls, status, closer);
-            cluster = new ClusterComponents(config, data, tls, metrics, closer);
+            storage = new NodeStorage(config, tls, status, closer);
+            cluster = new ClusterComponents(config, storage, tls, metrics, closer);
             ServerClient servers = cluster.servers(metrics);
-            var timers = closer.own(new SystemTimers());
-            snapshots = snapshots(servers);
+            var timers = closer.register(new SystemTimers());
+            snapshots = createSnapshotScheduler(servers);
             local =
-                    closer.own(
+                    closer.register(
                             new LocalState(
                                     config,
-                                    data.node,
-                                    data.localStore,
+                                    storage.node,
+                                    storage.localStore,
                                     withToken(servers, AgentTokenType.AGENT),
                                     this::serviceToken,
                                     timers,
                                     new Random()));
-            local.onRefusals(why -> cluster.members.announce(MembershipView.REFUSED, why));
+            local.onRejections(reason -> cluster.members.announce(MembershipView.REFUSED, reason));
             http =
-                    closer.own(
+                    closer.register(
                             new HttpApi(config, servers, local, cluster.membership, this, metrics));
             certificates = new CertificateExpiryReporter(tls, http);
             dns =
-                    closer.own(
+                    closer.register(
                             new DnsServer(config, withToken(servers, AgentTokenType.DNS), metrics));
             watches =
                     api == null
                             ? null
-                            : closer.own(
-                                    new WatchRunner(api.address(), api.tls(), data.localStore));
-            reload = new ConfigReloader(sources, loaded, data, local, http, tls, watches);
+                            : closer.register(
+                                    new WatchRunner(api.address(), api.tls(), storage.localStore));
+            reloader = new ConfigReloader(sources, loaded, storage, local, http, tls, watches);
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
@@ -187,48 +187,48 @@ public final class Agent implements AgentControl, AutoCloseable {
         Path file = config.process().pidFile();
         if (file != null) {
             Files.writeString(file, ProcessHandle.current().pid() + "\n");
-            closer.own(() -> Files.deleteIfExists(file));
+            closer.register(() -> Files.deleteIfExists(file));
         }
     }
 
     /** Starts the cluster components and the listeners, and then the local services and checks. */
     private void start() throws IOException {
         cluster.start();
-        SecurityReport.log(config, data.keyring);
-        data.takeOver.complete(config, data.localStore, cluster.server);
+        SecurityReport.log(config, storage.keyring);
+        storage.migration.complete(config, storage.localStore, cluster.server);
         http.start();
         certificates.announce(cluster.members);
         dns.start();
         if (config.telemetry().targets().any()) {
-            closer.own(new StatsdReporter(metrics, config.telemetry()));
+            closer.register(new StatsdReporter(metrics, config.telemetry()));
         }
         status.starting("discovering cluster members");
         cluster.membership.awaitOpened();
         status.starting("loading services and checks");
         local.load(config.definitions());
-        reload.watch(config);
-        cluster.membership.onFatal(why -> {
-            log.error("shutting down after fatal gossip error: reason=\"{}\"", why);
+        reloader.reloadWatches(config);
+        cluster.membership.onFatal(reason -> {
+            log.error("shutting down after fatal gossip error: reason=\"{}\"", reason);
             shutdown.request(false);
         });
         if (snapshots != null) {
             snapshots.start();
         }
         if (configWatcher != null) {
-            closer.own(configWatcher)
-                    .start(() -> reloadBecause("configuration files changed, reloading"));
+            closer.register(configWatcher)
+                    .start(() -> reloadAndLog("configuration files changed, reloading"));
         }
         if (config.node().dataDir() != null) {
             ConnectivityCheck connectivity = cluster.membership.connectivity();
             HostMonitor monitor =
-                    closer.own(
+                    closer.register(
                             HostMonitor.start(
-                                    data.directory.path(),
+                                    storage.directory.path(),
                                     connectivity::diagnose,
-                                    cluster::refusedDatacenter,
-                                    found ->
+                                    cluster::datacenterRejection,
+                                    warnings ->
                                             cluster.members.announce(
-                                                    MembershipView.WARNING, found)));
+                                                    MembershipView.WARNING, warnings)));
             connectivity.onChange(monitor::checkNow);
         }
         // Announce this agent only after all steps that can fail. Other members must not mistake
@@ -278,28 +278,29 @@ public final class Agent implements AgentControl, AutoCloseable {
     }
 
     /** Returns a client that sends requests with one of this agent's ACL tokens. */
-    private ServerClient withToken(ServerClient serverClient, AgentTokenType use) {
-        return new AgentTokenClient(serverClient, () -> data.tokens.secret(use));
+    private ServerClient withToken(ServerClient serverClient, AgentTokenType tokenType) {
+        return new AgentTokenClient(serverClient, () -> storage.tokens.secret(tokenType));
     }
 
     private String serviceToken(LocalState.Source source) {
-        return data.tokens.secret(
+        return storage.tokens.secret(
                 source == LocalState.Source.FILE
                         ? AgentTokenType.CONFIG_FILE_SERVICE_REGISTRATION
                         : AgentTokenType.DEFAULT);
     }
 
-    private @Nullable SnapshotScheduler snapshots(ServerClient servers) {
+    private @Nullable SnapshotScheduler createSnapshotScheduler(ServerClient servers) {
         SnapshotAgentConfig snapshotAgent = config.snapshotAgent();
         if (snapshotAgent == null) {
             return null;
         }
-        ServerClient asAgent = withToken(servers, AgentTokenType.AGENT);
-        return closer.own(
+        ServerClient agentClient = withToken(servers, AgentTokenType.AGENT);
+        return closer.register(
                 new SnapshotScheduler(
                         new SnapshotStore(
-                                snapshotAgent, data.directory.path().resolve("snapshot-staging")),
-                        out -> asAgent.call(SnapshotEndpoint.save()).writeTo(out),
+                                snapshotAgent,
+                                storage.directory.path().resolve("snapshot-staging")),
+                        out -> agentClient.call(SnapshotEndpoint.save()).writeTo(out),
                         snapshotAgent.interval(),
                         new SnapshotOwnerElection(cluster.membership, config.node().name()),
                         InstantSource.system()));
@@ -332,7 +333,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         status.reloading();
         AgentLog.reopenFile();
         try {
-            reload.run();
+            reloader.run();
             certificates.announce(cluster.members);
         } finally {
             status.reloaded();
@@ -343,7 +344,7 @@ public final class Agent implements AgentControl, AutoCloseable {
      * Logs the reason and reloads the configuration. A failure is logged because there is no caller
      * to report it to.
      */
-    private void reloadBecause(String reason) {
+    private void reloadAndLog(String reason) {
         log.info(reason);
         try {
             reload();
@@ -362,10 +363,10 @@ public final class Agent implements AgentControl, AutoCloseable {
         return AgentStats.of(
                 config,
                 cluster.server,
-                cluster.datacenters(),
+                cluster.datacenterCount(),
                 local,
                 cluster.membership,
-                data.keyring.isOn());
+                storage.keyring.isOn());
     }
 
     @Override
@@ -380,11 +381,11 @@ public final class Agent implements AgentControl, AutoCloseable {
 
     @Override
     public AgentTokens tokens() {
-        return data.tokens;
+        return storage.tokens;
     }
 
     @Override
     public Node node() {
-        return data.node;
+        return storage.node;
     }
 }

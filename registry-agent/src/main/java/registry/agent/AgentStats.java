@@ -42,10 +42,10 @@ final class AgentStats {
     }
 
     /** Builds a section from alternating keys and values. */
-    private static SortedMap<String, String> section(Object... figures) {
+    private static SortedMap<String, String> section(Object... keysAndValues) {
         SortedMap<String, String> section = new TreeMap<>();
-        for (int at = 0; at < figures.length; at += 2) {
-            section.put((String) figures[at], String.valueOf(figures[at + 1]));
+        for (int i = 0; i < keysAndValues.length; i += 2) {
+            section.put((String) keysAndValues[i], String.valueOf(keysAndValues[i + 1]));
         }
         return section;
     }

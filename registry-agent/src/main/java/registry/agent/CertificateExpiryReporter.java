@@ -28,47 +28,47 @@ record CertificateExpiryReporter(@Nullable TransportTls tls, HttpApi http)
      * Returns the leaf certificate and the CA certificate that expire first, by member metadata
      * key.
      */
-    private Map<String, X509Certificate> firstToEnd() {
-        var first = new TreeMap<String, X509Certificate>();
+    private Map<String, X509Certificate> earliestExpiring() {
+        var earliest = new TreeMap<String, X509Certificate>();
         Stream.of(tls == null ? null : tls.inUse(), http.certificates())
                 .filter(Objects::nonNull)
                 .forEach(loaded -> {
-                    add(first, MembershipView.CERTIFICATE, loaded.certificate());
-                    add(first, MembershipView.AUTHORITY, loaded.authority());
+                    add(earliest, MembershipView.CERTIFICATE, loaded.certificate());
+                    add(earliest, MembershipView.AUTHORITY, loaded.authority());
                 });
-        return first;
+        return earliest;
     }
 
     private static void add(
-            Map<String, X509Certificate> first, String fact, @Nullable X509Certificate added) {
+            Map<String, X509Certificate> earliest, String key, @Nullable X509Certificate added) {
         if (added != null) {
-            first.merge(
-                    fact,
+            earliest.merge(
+                    key,
                     added,
                     BinaryOperator.minBy(Comparator.comparing(X509Certificate::getNotAfter)));
         }
     }
 
     void announce(MemberMetadataPublisher members) {
-        var facts = new TreeMap<String, String>();
-        firstToEnd()
-                .forEach((fact, certificate) ->
-                        facts.put(
-                                fact,
+        var metadata = new TreeMap<String, String>();
+        earliestExpiring()
+                .forEach((key, certificate) ->
+                        metadata.put(
+                                key,
                                 certificate.getNotBefore().toInstant()
                                         + "/"
                                         + certificate.getNotAfter().toInstant()));
-        if (!facts.isEmpty()) {
-            members.announce(facts);
+        if (!metadata.isEmpty()) {
+            members.announce(metadata);
         }
     }
 
     @Override
     public void read(Sink sink) {
-        firstToEnd()
-                .forEach((fact, certificate) ->
+        earliestExpiring()
+                .forEach((key, certificate) ->
                         sink.put(
-                                "agent.%s.expiry".formatted(fact.replace(':', '.')),
+                                "agent.%s.expiry".formatted(key.replace(':', '.')),
                                 Duration.between(
                                                 Instant.now(),
                                                 certificate.getNotAfter().toInstant())

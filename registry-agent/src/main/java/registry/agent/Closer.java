@@ -12,30 +12,30 @@ import org.slf4j.LoggerFactory;
 final class Closer implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Closer.class);
 
-    private final Deque<AutoCloseable> opened = new ArrayDeque<>();
+    private final Deque<AutoCloseable> resources = new ArrayDeque<>();
 
-    <T extends AutoCloseable> T own(T part) {
-        opened.push(part);
-        return part;
+    <T extends AutoCloseable> T register(T resource) {
+        resources.push(resource);
+        return resource;
     }
 
     /** Closes one resource immediately and removes it from the stack. */
-    void close(AutoCloseable part) {
-        opened.remove(part);
+    void close(AutoCloseable resource) {
+        resources.remove(resource);
         try {
-            part.close();
+            resource.close();
         } catch (Exception e) {
             log.warn(
                     "failed to close component: component={} error={}",
-                    part.getClass().getSimpleName(),
+                    resource.getClass().getSimpleName(),
                     e.getMessage());
         }
     }
 
     @Override
     public void close() {
-        while (!opened.isEmpty()) {
-            close(opened.getFirst());
+        while (!resources.isEmpty()) {
+            close(resources.getFirst());
         }
     }
 }

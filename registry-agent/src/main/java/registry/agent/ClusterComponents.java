@@ -70,47 +70,48 @@ final class ClusterComponents {
      */
     ClusterComponents(
             AgentConfig config,
-            NodeStorage data,
+            NodeStorage storage,
             @Nullable TransportTls tls,
             Metrics metrics,
             Closer closer)
             throws IOException {
         this.config = config;
-        membership = closer.own(data.join());
-        members = new MemberMetadataPublisher(membership, data.tokens.nodeSecret());
+        membership = closer.register(storage.join());
+        members = new MemberMetadataPublisher(membership, storage.tokens.nodeSecret());
         members.publish(new TreeMap<>());
-        RaftStorage disk = data.disk;
-        if (disk == null) {
+        RaftStorage raftStorage = storage.raftStorage;
+        if (raftStorage == null) {
             server = null;
             datacenters = null;
             var selected =
-                    closer.own(
+                    closer.register(
                             new ClusterBinding(
-                                    data.directory.kept(ClusterBinding.FILE),
+                                    storage.directory.persistentFile(ClusterBinding.FILE),
                                     membership,
                                     config.node().datacenter(),
-                                    data.node.id(),
+                                    storage.node.id(),
                                     tls,
-                                    data.keyring));
+                                    storage.keyring));
             selected.onChange(() ->
                     members.announce(Map.of(MembershipView.CLUSTER_ID, selected.clusterId())));
             binding = selected;
-            router = closer.own(new RpcClient(membership, selected, data.node.id()));
+            router = closer.register(new RpcClient(membership, selected, storage.node.id()));
             return;
         }
         binding = null;
-        var transport = closer.own(new Transport(disk::clusterId, tls, data.keyring));
-        server = closer.own(server(data, disk, transport, members, metrics));
+        var transport =
+                closer.register(new Transport(raftStorage::clusterId, tls, storage.keyring));
+        server = closer.register(createServer(storage, raftStorage, transport, members, metrics));
         datacenters =
                 config.wan().servers().isEmpty()
                         ? null
-                        : closer.own(new WanDirectory(config, tls, data.keyring));
+                        : closer.register(new WanDirectory(config, tls, storage.keyring));
         if (datacenters != null && !config.wan().primary().isEmpty()) {
             server.follow(
                     new PrimaryDatacenter(
-                            config.wan().primary(), datacenters, () -> replicationToken(data)));
+                            config.wan().primary(), datacenters, () -> replicationToken(storage)));
         }
-        var rpc = closer.own(rpc(server, data, transport));
+        var rpc = closer.register(createForwarder(server, storage, transport));
         router = rpc;
         transport.serve(rpc.service());
         transport.serve(rpc.farService(config.node().datacenter(), membership::self));
@@ -125,34 +126,35 @@ final class ClusterComponents {
      * @throws ApiException if remote servers are not authenticated, because any host at a
      *     configured address would then receive this privileged token
      */
-    private String replicationToken(NodeStorage data) {
-        if (!config.rpcTls().verifyOutgoing() && !data.keyring.isStrict()) {
+    private String replicationToken(NodeStorage storage) {
+        if (!config.rpcTls().verifyOutgoing() && !storage.keyring.isStrict()) {
             throw ApiException.refused(
                     "cannot send acl.tokens.replication over an unauthenticated connection;"
                             + " set encrypt or verify_outgoing");
         }
-        return data.tokens.secret(AgentTokenType.REPLICATION);
+        return storage.tokens.secret(AgentTokenType.REPLICATION);
     }
 
-    private Server server(
-            NodeStorage data,
-            RaftStorage disk,
+    private Server createServer(
+            NodeStorage storage,
+            RaftStorage raftStorage,
             Transport transport,
             MembershipView members,
             Metrics metrics) {
         ServerConfig serverConfig =
-                config.ofServer(data.directory.path(), data.node.id(), data.keyring.isStrict());
+                config.ofServer(
+                        storage.directory.path(), storage.node.id(), storage.keyring.isStrict());
         return new Server(
                 serverConfig,
                 stateMachine -> {
                     try {
                         return new ClusterConsensus(
-                                disk,
+                                raftStorage,
                                 serverConfig,
                                 stateMachine,
                                 transport,
                                 members,
-                                data.looksForCluster(membership),
+                                storage.needsClusterDiscovery(membership),
                                 new RaftMetrics(metrics));
                     } catch (IOException e) {
                         throw new UncheckedIOException(e);
@@ -163,22 +165,27 @@ final class ClusterComponents {
                 ClusterComponents::halt);
     }
 
-    private static void halt(String why) {
-        System.err.println("==> fatal error, stopping server immediately: " + why);
+    private static void halt(String reason) {
+        System.err.println("==> fatal error, stopping server immediately: " + reason);
         AsyncLogStream.awaitWritten();
         Runtime.getRuntime().halt(4);
     }
 
-    private LeaderForwarder rpc(Server own, NodeStorage data, Transport transport) {
-        WanDirectory others = datacenters;
+    private LeaderForwarder createForwarder(
+            Server localServer, NodeStorage storage, Transport transport) {
+        WanDirectory remoteDatacenters = datacenters;
         return new LeaderForwarder(
-                others == null
-                        ? own
-                        : new QueryFailover(own, others::names, others::in, others::missing),
+                remoteDatacenters == null
+                        ? localServer
+                        : new QueryFailover(
+                                localServer,
+                                remoteDatacenters::names,
+                                remoteDatacenters::in,
+                                remoteDatacenters::missing),
                 transport,
-                data.node.id(),
+                storage.node.id(),
                 IpAddresses.withPort(config.addresses().advertise(), config.ports().server()),
-                others == null ? Datacenters.NONE : others,
+                remoteDatacenters == null ? Datacenters.NONE : remoteDatacenters,
                 ServerRoutes::find);
     }
 
@@ -201,9 +208,9 @@ final class ClusterComponents {
      * optional WAN address translation.
      */
     ServerClient servers(Metrics metrics) {
-        var asked = new MeteredServerClient(router, metrics, server == null);
+        var metered = new MeteredServerClient(router, metrics, server == null);
         return new FailoverServerClient(
-                config.wan().translateAddrs() ? new WanAddressTranslator(asked) : asked);
+                config.wan().translateAddrs() ? new WanAddressTranslator(metered) : metered);
     }
 
     /** Returns the WAN members, or an empty list if no remote datacenter is configured. */
@@ -212,11 +219,11 @@ final class ClusterComponents {
     }
 
     /** Returns the reason if a connection to a remote datacenter is rejected by either side. */
-    Optional<String> refusedDatacenter() {
+    Optional<String> datacenterRejection() {
         return datacenters == null ? Optional.empty() : datacenters.refused();
     }
 
-    int datacenters() {
+    int datacenterCount() {
         return 1 + (datacenters == null ? 0 : datacenters.names().size());
     }
 }

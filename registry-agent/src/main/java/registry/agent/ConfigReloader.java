@@ -41,28 +41,28 @@ record ConfigReloader(
      * @throws ApiException if the new configuration is invalid, in which case it is not applied
      */
     void run() {
-        LoadedConfig read;
+        LoadedConfig reloaded;
         try {
-            read = DiskIo.call(() -> ConfigLoader.load(sources));
+            reloaded = DiskIo.call(() -> ConfigLoader.load(sources));
         } catch (ConfigException e) {
             throw new ApiException(ApiException.Kind.INTERNAL, String.valueOf(e.getMessage()), e);
         }
-        read.warnings().forEach(warning -> log.warn("{}", warning));
-        read.errors().forEach(error -> log.error("{}", error));
-        AgentConfig next = read.config();
-        List<String> waiting = loaded.changesForRestart(read);
+        reloaded.warnings().forEach(warning -> log.warn("{}", warning));
+        reloaded.errors().forEach(error -> log.error("{}", error));
+        AgentConfig next = reloaded.config();
+        List<String> restartKeys = loaded.changesForRestart(reloaded);
         // A new gossip key that has already been installed through the keyring API does not
         // require a restart.
         if (data.keyring.keys().contains(next.gossip().security().encrypt())) {
-            waiting.remove("encrypt");
+            restartKeys.remove("encrypt");
         }
-        if (!waiting.isEmpty()) {
+        if (!restartKeys.isEmpty()) {
             log.warn(
                     "some configuration changes need a restart to take effect: keys={}",
-                    String.join(",", waiting));
+                    String.join(",", restartKeys));
         }
         local.reload(next.definitions());
-        watch(next);
+        reloadWatches(next);
         local.updateNode(next.catalogNode(data.node.id()));
         local.discardCheckOutput(next.checks().discardOutput());
         AgentLog.setLevel(next.log().level());
@@ -74,8 +74,8 @@ record ConfigReloader(
         log.info("reloaded configuration");
     }
 
-    void watch(AgentConfig from) {
-        List<WatchDefinition> definitions = from.definitions().watches();
+    void reloadWatches(AgentConfig config) {
+        List<WatchDefinition> definitions = config.definitions().watches();
         if (watches != null) {
             watches.reload(definitions);
         } else if (!definitions.isEmpty()) {

@@ -28,9 +28,9 @@ import registry.common.os.DiskIo;
  */
 record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(HostMonitor.class);
-    private static final Duration PAUSE = Duration.ofMinutes(1);
-    private static final Path UNITS = Path.of("/etc/systemd/system");
-    private static final int MOST_PERCENT = 90;
+    private static final Duration CHECK_INTERVAL = Duration.ofMinutes(1);
+    private static final Path SYSTEMD_UNITS_DIR = Path.of("/etc/systemd/system");
+    private static final int MAX_DISK_USAGE_PERCENT = 90;
 
     /**
      * Starts the monitor thread.
@@ -43,7 +43,7 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
             Path dataDir,
             Supplier<Optional<String>> port,
             Supplier<Optional<String>> datacenter,
-            Consumer<Map<String, String>> tell) {
+            Consumer<Map<String, String>> listener) {
         var wakeUps = new Semaphore(0);
         return new HostMonitor(
                 Thread.ofVirtual()
@@ -51,21 +51,22 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
                         .start(() -> {
                             Map<String, String> before = Map.of();
                             while (!Thread.currentThread().isInterrupted()) {
-                                var found = new TreeMap<String, String>();
-                                DiskIo.call(() -> otherConsul(UNITS))
-                                        .ifPresent(text -> found.put("consul", text));
-                                DiskIo.call(() -> fullDisk(dataDir))
-                                        .ifPresent(text -> found.put("disk", text));
-                                port.get().ifPresent(text -> found.put("port", text));
+                                var warnings = new TreeMap<String, String>();
+                                DiskIo.call(() -> checkConsulUnit(SYSTEMD_UNITS_DIR))
+                                        .ifPresent(text -> warnings.put("consul", text));
+                                DiskIo.call(() -> checkDiskUsage(dataDir))
+                                        .ifPresent(text -> warnings.put("disk", text));
+                                port.get().ifPresent(text -> warnings.put("port", text));
                                 datacenter
                                         .get()
                                         .ifPresent(text ->
-                                                found.put("datacenter", "retry_join_wan: " + text));
-                                if (!found.equals(before)) {
-                                    found.values().forEach(log::warn);
-                                    tell.accept(found);
+                                                warnings.put(
+                                                        "datacenter", "retry_join_wan: " + text));
+                                if (!warnings.equals(before)) {
+                                    warnings.values().forEach(log::warn);
+                                    listener.accept(warnings);
                                 }
-                                before = found;
+                                before = warnings;
                                 pause(wakeUps);
                             }
                         }),
@@ -74,7 +75,7 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
 
     private static void pause(Semaphore wakeUps) {
         try {
-            if (wakeUps.tryAcquire(PAUSE.toNanos(), TimeUnit.NANOSECONDS)) {
+            if (wakeUps.tryAcquire(CHECK_INTERVAL.toNanos(), TimeUnit.NANOSECONDS)) {
                 wakeUps.drainPermits();
             }
         } catch (InterruptedException e) {
@@ -94,11 +95,11 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
      *
      * @param units the directory that contains systemd's links to enabled units
      */
-    static Optional<String> otherConsul(Path units) {
+    static Optional<String> checkConsulUnit(Path units) {
         try (DirectoryStream<Path> targets = Files.newDirectoryStream(units, "*.wants")) {
             for (Path target : targets) {
                 Path unit = target.resolve("consul.service");
-                if (Files.exists(unit) && !startsThisProgram(unit)) {
+                if (Files.exists(unit) && !startsRegistry(unit)) {
                     return Optional.of(
                             "Consul is enabled and will start instead of registry at the next boot;"
                                     + " run: systemctl disable consul");
@@ -110,7 +111,7 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
         return Optional.empty();
     }
 
-    private static boolean startsThisProgram(Path unit) throws IOException {
+    private static boolean startsRegistry(Path unit) throws IOException {
         try (Stream<String> lines = Files.lines(unit)) {
             Optional<Path> program =
                     lines.filter(line -> line.startsWith("ExecStart="))
@@ -122,18 +123,18 @@ record HostMonitor(Thread thread, Semaphore wakeUps) implements AutoCloseable {
     }
 
     /** Returns a warning if the disk is nearly full or its usage cannot be read. */
-    static Optional<String> fullDisk(Path dataDir) {
+    static Optional<String> checkDiskUsage(Path dataDir) {
         try {
             FileStore disk = Files.getFileStore(dataDir);
             long used = disk.getTotalSpace() - disk.getUnallocatedSpace();
             long percent = 100 * used / Math.max(1, used + disk.getUsableSpace());
-            return percent < MOST_PERCENT
+            return percent < MAX_DISK_USAGE_PERCENT
                     ? Optional.empty()
                     // Omit the exact percentage. Otherwise every change would be logged and
                     // gossiped.
                     : Optional.of(
                             "the disk that holds data_dir is more than %d%% full: %s"
-                                    .formatted(MOST_PERCENT, dataDir));
+                                    .formatted(MAX_DISK_USAGE_PERCENT, dataDir));
         } catch (IOException e) {
             return Optional.of("failed to read disk usage of data_dir: " + e);
         }

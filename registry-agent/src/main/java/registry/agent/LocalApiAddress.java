@@ -46,11 +46,11 @@ record LocalApiAddress(URI address, ClientTls tls) {
     }
 
     private static URI address(String scheme, String host, int port) {
-        String reached = host;
+        String connectHost = host;
         if (IpAddresses.isAny(host)) {
-            reached = IpAddresses.isV6(host) ? "::1" : "127.0.0.1";
+            connectHost = IpAddresses.isV6(host) ? "::1" : "127.0.0.1";
         }
-        return URI.create(scheme + "://" + IpAddresses.withPort(reached, port));
+        return URI.create(scheme + "://" + IpAddresses.withPort(connectHost, port));
     }
 
     /**

@@ -28,10 +28,10 @@ final class NodeStorage {
     final DataDirResolver directory;
     final AgentTokens tokens;
     final Keyring keyring;
-    final ConsulMigration takeOver;
+    final ConsulMigration migration;
 
     /** The Raft storage, or null on a client agent. */
-    final @Nullable RaftStorage disk;
+    final @Nullable RaftStorage raftStorage;
 
     final LocalStore localStore;
     final Node node;
@@ -51,10 +51,12 @@ final class NodeStorage {
     NodeStorage(AgentConfig config, @Nullable TransportTls tls, SystemdStatus status, Closer closer)
             throws IOException {
         this.config = config;
-        directory = closer.own(DataDirResolver.open(config));
+        directory = closer.register(DataDirResolver.open(config));
         tokens = new AgentTokens(directory.path(), config.acl().tokens());
-        takeOver = ConsulMigration.begin(directory.path());
-        keyring = Keyring.of(config.gossip().security(), directory.kept("serf/local.keyring"));
+        migration = ConsulMigration.begin(directory.path());
+        keyring =
+                Keyring.of(
+                        config.gossip().security(), directory.persistentFile("serf/local.keyring"));
         GossipMembership member = null;
         Database database;
         try {
@@ -66,13 +68,13 @@ final class NodeStorage {
             database = Database.open(config, directory.path());
         }
         recovered = member;
-        closer.own(database.store);
-        disk = database.disk;
+        closer.register(database.store);
+        raftStorage = database.raftStorage;
         localStore = new LocalStore(database.store);
-        node = config.catalogNode(localStore.nodeId(takeOver.nodeId(config.node().id())));
+        node = config.catalogNode(localStore.nodeId(migration.nodeId(config.node().id())));
     }
 
-    private record Database(NodeStore store, @Nullable RaftStorage disk) {
+    private record Database(NodeStore store, @Nullable RaftStorage raftStorage) {
         /**
          * Opens the database.
          *
@@ -102,7 +104,7 @@ final class NodeStorage {
             return recovered;
         }
         GossipMembership gossip = gossip(node.id());
-        if (looksForCluster(gossip)) {
+        if (needsClusterDiscovery(gossip)) {
             gossip.open();
         } else {
             gossip.openInBackground();
@@ -111,8 +113,8 @@ final class NodeStorage {
     }
 
     /** Returns whether this is a server that has seed addresses but no stored Raft peers. */
-    boolean looksForCluster(GossipMembership gossip) {
-        return disk != null && !disk.hasPeers() && gossip.hasSeeds();
+    boolean needsClusterDiscovery(GossipMembership gossip) {
+        return raftStorage != null && !raftStorage.hasPeers() && gossip.hasSeeds();
     }
 
     private GossipMembership gossip(String nodeId) {
@@ -121,7 +123,7 @@ final class NodeStorage {
                         config,
                         nodeId,
                         MemberTags.of(config, nodeId),
-                        directory.kept("serf/members.json"),
+                        directory.persistentFile("serf/members.json"),
                         keyring));
     }
 }

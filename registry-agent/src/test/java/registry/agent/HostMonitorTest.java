@@ -32,21 +32,21 @@ class HostMonitorTest {
 
     @Test
     void anEnabledConsulIsToldOf() throws IOException {
-        assertThat(HostMonitor.otherConsul(units)).isEmpty();
+        assertThat(HostMonitor.checkConsulUnit(units)).isEmpty();
         enable("consul-1.9.8");
-        assertThat(HostMonitor.otherConsul(units)).get().asString().endsWith("disable consul");
+        assertThat(HostMonitor.checkConsulUnit(units)).get().asString().endsWith("disable consul");
         Files.delete(link);
-        assertThat(HostMonitor.otherConsul(units)).isEmpty();
+        assertThat(HostMonitor.checkConsulUnit(units)).isEmpty();
     }
 
     @Test
     void thisProgramMayHaveTheNameConsul() throws IOException {
         enable("registry");
-        assertThat(HostMonitor.otherConsul(units)).isEmpty();
+        assertThat(HostMonitor.checkConsulUnit(units)).isEmpty();
     }
 
     @Test
     void aMachineMayHaveNoUnits() {
-        assertThat(HostMonitor.otherConsul(machine.resolve("none"))).isEmpty();
+        assertThat(HostMonitor.checkConsulUnit(machine.resolve("none"))).isEmpty();
     }
 }

@@ -41,15 +41,15 @@ import registry.server.snapshot.RestoreUploader;
  */
 public final class ConsulMigration {
     private static final Logger log = LoggerFactory.getLogger(ConsulMigration.class);
-    private static final Duration LEADER_PATIENCE = Duration.ofMinutes(1);
+    private static final Duration LEADER_WAIT_TIMEOUT = Duration.ofMinutes(1);
 
     private final Path dataDir;
-    private final Path mark;
+    private final Path markerFile;
     private final boolean needed;
 
-    private ConsulMigration(Path dataDir, Path mark, boolean needed) {
+    private ConsulMigration(Path dataDir, Path markerFile, boolean needed) {
         this.dataDir = dataDir;
-        this.mark = mark;
+        this.markerFile = markerFile;
         this.needed = needed;
     }
 
@@ -58,12 +58,12 @@ public final class ConsulMigration {
      * created in the directory.
      */
     public static ConsulMigration begin(Path dataDir) throws IOException {
-        Path mark = dataDir.resolve("consul-import");
-        boolean first = !Files.exists(dataDir.resolve("format"));
-        if (first && (ConsulState.isAt(dataDir) || ConsulAgentStateReader.areIn(dataDir))) {
-            DurableFiles.replace(mark, new byte[0]);
+        Path markerFile = dataDir.resolve("consul-import");
+        boolean isFirstStart = !Files.exists(dataDir.resolve("format"));
+        if (isFirstStart && (ConsulState.isAt(dataDir) || ConsulAgentStateReader.areIn(dataDir))) {
+            DurableFiles.replace(markerFile, new byte[0]);
         }
-        return new ConsulMigration(dataDir, mark, Files.exists(mark));
+        return new ConsulMigration(dataDir, markerFile, Files.exists(markerFile));
     }
 
     /**
@@ -99,7 +99,7 @@ public final class ConsulMigration {
                 registrations(
                         ConsulAgentStateReader.read(dataDir, Instant.now()),
                         config.checks().enableScripts());
-        store.adopt(found.services(), found.checks());
+        store.importDefinitions(found.services(), found.checks());
         log.info(
                 "imported registrations from Consul: services={} checks={}",
                 found.services().size(),
@@ -113,13 +113,13 @@ public final class ConsulMigration {
             PrivateFiles.createDirectory(dataDir.resolve("raft"));
             if (server != null
                     && config.server().bootstrapExpect() == 1
-                    && leadsAlone(config, server)) {
-                state(config, server);
+                    && awaitSoleLeadership(config, server)) {
+                importState(config, server);
             } else {
-                tellWhatToDo(server != null);
+                logManualImportSteps(server != null);
             }
         }
-        Files.delete(mark);
+        Files.delete(markerFile);
     }
 
     /**
@@ -135,7 +135,7 @@ public final class ConsulMigration {
      *
      * @param scriptsEnabled whether script checks may be registered through the API
      */
-    static Registrations registrations(ConsulAgentStateReader files, boolean scripts) {
+    static Registrations registrations(ConsulAgentStateReader files, boolean scriptsEnabled) {
         List<String> refused = new ArrayList<>(files.unreadable());
         List<ServiceDefinition> services =
                 read(files.services(), ServiceDefinitionParser::service, refused);
@@ -143,11 +143,11 @@ public final class ConsulMigration {
                 new ArrayList<>(
                         read(files.checks(), in -> in.record(CheckDefinition.class), refused));
         checks.removeIf(check -> {
-            boolean isRefused = check.isScript() && !scripts;
-            if (isRefused) {
+            boolean isSkipped = check.isScript() && !scriptsEnabled;
+            if (isSkipped) {
                 refused.add("check " + check.id() + ": enable_script_checks is false");
             }
-            return isRefused;
+            return isSkipped;
         });
         return new Registrations(services, checks, refused);
     }
@@ -173,7 +173,7 @@ public final class ConsulMigration {
         return read;
     }
 
-    private void state(AgentConfig config, Server server) throws IOException {
+    private void importState(AgentConfig config, Server server) throws IOException {
         ConsulState.Imported imported;
         Path archive = dataDir.resolve("consul-import.snap");
         try {
@@ -213,13 +213,16 @@ public final class ConsulMigration {
      * false on timeout, or if the server has joined other servers, whose state must not be
      * overwritten.
      */
-    private static boolean leadsAlone(AgentConfig config, Server server) throws IOException {
-        String own = IpAddresses.withPort(config.addresses().advertise(), config.ports().server());
-        long end = System.nanoTime() + LEADER_PATIENCE.toNanos();
+    private static boolean awaitSoleLeadership(AgentConfig config, Server server)
+            throws IOException {
+        String localAddress =
+                IpAddresses.withPort(config.addresses().advertise(), config.ports().server());
+        long deadlineNanos = System.nanoTime() + LEADER_WAIT_TIMEOUT.toNanos();
         try {
             while (!server.consensus().isReadyLeader()) {
                 String leader = server.leader();
-                if (System.nanoTime() > end || !(leader.isEmpty() || leader.equals(own))) {
+                if (System.nanoTime() > deadlineNanos
+                        || !(leader.isEmpty() || leader.equals(localAddress))) {
                     return false;
                 }
                 Thread.sleep(10);
@@ -235,26 +238,26 @@ public final class ConsulMigration {
      * Logs why the cluster state was not imported. With several servers, only the operator can
      * determine which one has the latest state.
      */
-    private void tellWhatToDo(boolean isServer) {
+    private void logManualImportSteps(boolean isServer) {
         if (!isServer) {
             log.warn(
                     "Consul server state was not imported because this agent is not a server: path={}",
                     dataDir.resolve("raft"));
             return;
         }
-        String last;
+        String lastEntry;
         try {
             SnapshotMeta meta = ConsulState.open(dataDir).meta();
-            last = "term " + meta.term() + ", index " + meta.index();
+            lastEntry = "term " + meta.term() + ", index " + meta.index();
         } catch (IOException e) {
-            last = "unreadable: " + DurableFiles.explain(e);
+            lastEntry = "unreadable: " + DurableFiles.explain(e);
         }
         log.warn(
                 "Consul server state was NOT imported because the cluster has several "
                         + "servers: path={} last_entry=\"{}\"; on the server with the highest "
                         + "term and index, run: registry snapshot restore {}",
                 dataDir.resolve("raft"),
-                last,
+                lastEntry,
                 dataDir);
     }
 }

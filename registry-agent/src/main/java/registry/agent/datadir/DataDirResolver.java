@@ -39,7 +39,7 @@ public record DataDirResolver(Path path, boolean temporary) implements AutoClose
     /**
      * Returns the path of a file that must survive restarts, or null if the directory is temporary.
      */
-    public @Nullable Path kept(String file) {
+    public @Nullable Path persistentFile(String file) {
         return temporary ? null : path.resolve(file);
     }
 

@@ -56,12 +56,12 @@ import registry.server.storage.RowBackups;
  */
 public final class DatabaseRecovery {
     private static final Logger log = LoggerFactory.getLogger(DatabaseRecovery.class);
-    private static final Duration PAUSE = Duration.ofMillis(200);
+    private static final Duration RETRY_DELAY = Duration.ofMillis(200);
 
     private final AgentConfig config;
     private final Path dataDir;
-    private final List<RowBackups.Row> copies;
-    private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofSeconds(10));
+    private final List<RowBackups.Row> backups;
+    private final LogRateLimiter warningLimiter = new LogRateLimiter(Duration.ofSeconds(10));
     private final String clusterId;
 
     /**
@@ -74,13 +74,13 @@ public final class DatabaseRecovery {
             throws IOException {
         this.config = config;
         this.dataDir = dataDir;
-        this.copies = new RowBackups(dataDir).read();
-        this.clusterId = RaftStorage.clusterId(copies);
-        if (config.node().server() && isAlone()) {
+        this.backups = new RowBackups(dataDir).read();
+        this.clusterId = RaftStorage.clusterId(backups);
+        if (config.node().server() && isOnlyServer()) {
             throw new IOException(
                     "the database is damaged: %s. It cannot be recovered automatically "
                             + "because this is the only server of its cluster; nothing was changed. "
-                            + "%s".formatted(damage.getMessage(), whatToDo()));
+                            + "%s".formatted(damage.getMessage(), recoveryInstructions()));
         }
         log.error(
                 "the database is damaged and will be replaced once a leader is "
@@ -92,13 +92,13 @@ public final class DatabaseRecovery {
      * Returns whether this is the only server, according to the backup of the peer addresses or, if
      * that is missing, the configuration.
      */
-    private boolean isAlone() {
-        boolean isConfiguredAlone =
+    private boolean isOnlyServer() {
+        boolean isConfiguredAsOnlyServer =
                 config.server().bootstrapExpect() == 1 && !config.gossip().joinsOthers();
-        return !RaftStorage.hasPeers(copies).orElse(!isConfiguredAlone);
+        return !RaftStorage.hasPeers(backups).orElse(!isConfiguredAsOnlyServer);
     }
 
-    private String whatToDo() throws IOException {
+    private String recoveryInstructions() throws IOException {
         Path moved = dataDir.resolveSibling(dataDir.getFileName() + ".damaged");
         List<Path> snapshots = new ArrayList<>();
         SnapshotFile.newest(dataDir).ifPresent(snapshots::add);
@@ -126,7 +126,7 @@ public final class DatabaseRecovery {
     /** Returns the configured node ID, or else the one in the backups, or else a new random one. */
     private String nodeId() {
         String known =
-                config.node().id().isEmpty() ? LocalStore.nodeId(copies) : config.node().id();
+                config.node().id().isEmpty() ? LocalStore.nodeId(backups) : config.node().id();
         return known.isEmpty() ? UUID.randomUUID().toString() : known;
     }
 
@@ -145,10 +145,10 @@ public final class DatabaseRecovery {
         membership.open();
         try (var directory = DataDirectory.open(dataDir)) {
             awaitLeader(membership, id, tls, keys);
-            Path fresh = dataDir.resolve("recovering");
-            DurableFiles.deleteTree(fresh);
-            try (NodeStore store = NodeStore.open(fresh)) {
-                for (RowBackups.Row row : copies) {
+            Path stagingDir = dataDir.resolve("recovering");
+            DurableFiles.deleteTree(stagingDir);
+            try (NodeStore store = NodeStore.open(stagingDir)) {
+                for (RowBackups.Row row : backups) {
                     store.put(row.family(), row.key(), row.value(), false);
                 }
                 var localStore = new LocalStore(store);
@@ -157,12 +157,13 @@ public final class DatabaseRecovery {
                 if (config.node().server()) {
                     // Bind the server to its cluster with no peers, so that it waits for the
                     // leader to add it.
-                    new RaftStorage(store, fresh, config.node().name()).bind(clusterId, List.of());
+                    new RaftStorage(store, stagingDir, config.node().name())
+                            .bind(clusterId, List.of());
                 }
                 store.syncTo(store.mark());
             }
-            Path aside = directory.replaceDatabase(fresh);
-            log.warn("replaced damaged database: moved_to={}", aside);
+            Path damagedDir = directory.replaceDatabase(stagingDir);
+            log.warn("replaced damaged database: moved_to={}", damagedDir);
             return membership;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -203,12 +204,12 @@ public final class DatabaseRecovery {
                 servers.call(request);
                 return;
             } catch (ApiException e) {
-                if (warnings.allows(e.text())) {
+                if (warningLimiter.allows(e.text())) {
                     log.warn(
                             "waiting for a leader before replacing the damaged database: error=\"{}\"",
                             e.text());
                 }
-                Thread.sleep(PAUSE);
+                Thread.sleep(RETRY_DELAY);
             }
         }
     }

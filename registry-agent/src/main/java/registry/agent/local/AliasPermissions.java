@@ -8,5 +8,5 @@ public interface AliasPermissions {
      * Returns whether a token has a permission, without blocking. If the token has not been
      * resolved yet, returns false and runs {@code onResolved} on another thread once it has been.
      */
-    boolean allows(String secret, Permission right, Runnable onResolved);
+    boolean allows(String secret, Permission permission, Runnable onResolved);
 }

@@ -66,43 +66,43 @@ final class CatalogSync implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(CatalogSync.class);
 
     /** The minimum interval between periodic full syncs. Jitter is added to spread the load. */
-    private static final Duration INTERVAL = Duration.ofMinutes(4);
+    private static final Duration FULL_SYNC_INTERVAL = Duration.ofMinutes(4);
 
-    private static final Duration SPREAD = Duration.ofMinutes(1);
+    private static final Duration FULL_SYNC_JITTER = Duration.ofMinutes(1);
 
     /**
      * The delay before the next full sync after a failure, or while the node is missing from the
      * catalog. No backoff is needed, because the RPC client already retries for several seconds.
      */
-    private static final Duration RETRY = Duration.ofSeconds(1);
+    private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
-    private static final Duration REFUSED = Duration.ofSeconds(30);
+    private static final Duration REJECTED_RETRY_DELAY = Duration.ofSeconds(30);
 
     /**
      * The maximum random delay before a full sync after a catalog watch fails. It prevents a
      * thundering herd when many agents lose the servers at the same time.
      */
-    private static final Duration AFTER_TROUBLE = Duration.ofSeconds(5);
+    private static final Duration WATCH_FAILURE_JITTER = Duration.ofSeconds(5);
 
     /**
      * The debounce delay between a catalog change and the full sync that it triggers. The delay is
      * repeated while this agent keeps pushing changes.
      */
-    private static final Duration SETTLE = Duration.ofSeconds(1);
+    private static final Duration DEBOUNCE_DELAY = Duration.ofSeconds(1);
 
-    private static final Duration MAX_BURST = Duration.ofSeconds(5);
+    private static final Duration MAX_DEBOUNCE_DELAY = Duration.ofSeconds(5);
 
     /**
      * The number of groups pushed concurrently. Concurrent writes can share an fsync of the Raft
      * log.
      */
-    private static final int PARALLEL = 16;
+    private static final int MAX_CONCURRENT_PUSHES = 16;
 
     /**
      * The maximum number of consecutive pushes of a group that keeps changing. Stopping is safe
      * because each change schedules another push.
      */
-    private static final int MAX_ROUNDS = 4;
+    private static final int MAX_PUSH_ROUNDS = 4;
 
     /**
      * The batch size for checks. A node can have any number of checks, but the request size is
@@ -114,10 +114,10 @@ final class CatalogSync implements AutoCloseable {
     private final ServerClient serverClient;
     private final RandomGenerator random;
     private final Thread thread = Thread.ofVirtual().name("anti-entropy").unstarted(this::loop);
-    private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofSeconds(10));
+    private final LogRateLimiter warningLimiter = new LogRateLimiter(Duration.ofSeconds(10));
 
     /** The per-group locks, held while a group is pushed. */
-    private final StripedLocks sending = new StripedLocks();
+    private final StripedLocks pushLocks = new StripedLocks();
 
     /**
      * The state that the servers last acknowledged, by group. Before the first full sync, only
@@ -126,20 +126,20 @@ final class CatalogSync implements AutoCloseable {
     private final Map<String, SyncEntry> acknowledged = new ConcurrentHashMap<>();
 
     /** The reason for each group that the servers currently reject. */
-    private final Map<String, String> refused = new ConcurrentHashMap<>();
+    private final Map<String, String> rejections = new ConcurrentHashMap<>();
 
-    private volatile Consumer<Map<String, String>> refusals = all -> {};
+    private volatile Consumer<Map<String, String>> rejectionListener = all -> {};
 
     private volatile @Nullable Node acknowledgedNode;
-    private volatile long lastSent = System.nanoTime();
-    private volatile long nextComparison;
+    private volatile long lastPushNanos = System.nanoTime();
+    private volatile long nextFullSyncNanos;
     private volatile boolean closed;
 
     @GuardedBy("this")
     private final Set<String> changed = new LinkedHashSet<>();
 
     @GuardedBy("this")
-    private boolean compareNow = true;
+    private boolean fullSyncRequested = true;
 
     // The following fields are confined to the anti-entropy thread.
     private final List<Thread> watches = new ArrayList<>();
@@ -151,8 +151,8 @@ final class CatalogSync implements AutoCloseable {
         this.random = random;
     }
 
-    void onRefusals(Consumer<Map<String, String>> listener) {
-        refusals = listener;
+    void onRejections(Consumer<Map<String, String>> listener) {
+        rejectionListener = listener;
     }
 
     /**
@@ -166,20 +166,20 @@ final class CatalogSync implements AutoCloseable {
     }
 
     /** Schedules a partial sync of a group. Does not block. */
-    synchronized void sendSoon(String group) {
+    synchronized void scheduleSync(String group) {
         changed.add(group);
         notifyAll();
     }
 
     /** Schedules a partial sync of the node and all known groups. Does not block. */
-    synchronized void sendSoon() {
+    synchronized void scheduleSync() {
         changed.add(LocalTables.NODE);
         changed.addAll(acknowledged.keySet());
         notifyAll();
     }
 
-    private synchronized void compareSoon() {
-        compareNow = true;
+    private synchronized void requestFullSync() {
+        fullSyncRequested = true;
         notifyAll();
     }
 
@@ -188,31 +188,31 @@ final class CatalogSync implements AutoCloseable {
      * sends them even if they appear unchanged. Another client may have just modified them in the
      * catalog.
      */
-    void forget(Map<String, SyncEntry> touched) {
+    void invalidate(Map<String, SyncEntry> touched) {
         touched.forEach(
-                (group, changed) -> acknowledged.merge(group, changed.unknown(), SyncEntry::with));
+                (group, changed) -> acknowledged.merge(group, changed.unknown(), SyncEntry::merge));
     }
 
     /**
      * Pushes the changes of a group and blocks until the servers respond. A failure is not thrown;
      * the background thread retries the push.
      */
-    void sendNow(String group) {
+    void syncNow(String group) {
         try {
             // Do not use the token of the HTTP request that made the change.
             TokenContext.as(
                     "",
                     () -> {
-                        send(group);
+                        push(group);
                         return group;
                     });
         } catch (ApiException e) {
-            warn(e);
+            reportFailure(e);
             log.debug(
                     "anti-entropy full sync requested after failed push: service=\"{}\" error=\"{}\"",
                     group,
                     e.text());
-            compareSoon();
+            requestFullSync();
         }
     }
 
@@ -225,16 +225,16 @@ final class CatalogSync implements AutoCloseable {
                     boolean fullSync = groups.isEmpty();
                     String type = fullSync ? "full" : "partial";
                     log.debug("anti-entropy sync started: type={}", type);
-                    sendAll(fullSync ? groupsToSync() : groups);
+                    pushAll(fullSync ? beginFullSync() : groups);
                     log.debug("anti-entropy sync completed: type={}", type);
                 } catch (RuntimeException e) {
-                    warn(e);
+                    reportFailure(e);
                     log.debug(
                             "anti-entropy waiting to retry: delay_ms={} error=\"{}\"",
-                            RETRY.toMillis(),
+                            RETRY_DELAY.toMillis(),
                             e.getMessage());
-                    Thread.sleep(RETRY);
-                    compareSoon();
+                    Thread.sleep(RETRY_DELAY);
+                    requestFullSync();
                 }
             }
         } catch (InterruptedException e) {
@@ -245,20 +245,20 @@ final class CatalogSync implements AutoCloseable {
         }
     }
 
-    private void warn(RuntimeException e) {
-        if (e instanceof ApiException refusal && refusal.kind() == ApiException.Kind.FORBIDDEN) {
-            refused(LocalTables.NODE, refusal);
+    private void reportFailure(RuntimeException e) {
+        if (e instanceof ApiException apiError && apiError.kind() == ApiException.Kind.FORBIDDEN) {
+            recordRejection(LocalTables.NODE, apiError);
         }
-        if (!(e instanceof ApiException refusal)) {
+        if (!(e instanceof ApiException apiError)) {
             log.error("anti-entropy sync failed unexpectedly", e);
-        } else if (refusal.kind() != ApiException.Kind.NO_LEADER
-                && warnings.allows(refusal.text())) {
+        } else if (apiError.kind() != ApiException.Kind.NO_LEADER
+                && warningLimiter.allows(apiError.text())) {
             log.warn(
-                    refusal.kind() == ApiException.Kind.FORBIDDEN
+                    apiError.kind() == ApiException.Kind.FORBIDDEN
                             ? "anti-entropy sync denied; enable gossip encryption or set "
                                     + "acl.tokens.agent so that this agent can register: error=\"{}\""
                             : "anti-entropy sync failed, will retry: error=\"{}\"",
-                    refusal.text());
+                    apiError.text());
         }
     }
 
@@ -267,20 +267,20 @@ final class CatalogSync implements AutoCloseable {
      * is due.
      */
     private synchronized Collection<String> awaitChanges() throws InterruptedException {
-        long left = millisToComparison();
-        while (changed.isEmpty() && left > 0) {
-            wait(left);
-            left = millisToComparison();
+        long remainingMillis = millisUntilFullSync();
+        while (changed.isEmpty() && remainingMillis > 0) {
+            wait(remainingMillis);
+            remainingMillis = millisUntilFullSync();
         }
-        List<String> groups = left > 0 ? List.copyOf(changed) : List.of();
+        List<String> groups = remainingMillis > 0 ? List.copyOf(changed) : List.of();
         changed.clear();
-        compareNow = false;
+        fullSyncRequested = false;
         return groups;
     }
 
     @GuardedBy("this")
-    private long millisToComparison() {
-        return compareNow ? 0 : (nextComparison - System.nanoTime()) / 1_000_000;
+    private long millisUntilFullSync() {
+        return fullSyncRequested ? 0 : (nextFullSyncNanos - System.nanoTime()) / 1_000_000;
     }
 
     /**
@@ -293,18 +293,16 @@ final class CatalogSync implements AutoCloseable {
      * entries are too large to read, returns all known groups so that local changes are still
      * pushed.
      */
-    private Collection<String> groupsToSync() throws InterruptedException {
+    private Collection<String> beginFullSync() throws InterruptedException {
         try {
-            return compare();
+            return readCatalog();
         } catch (ApiException e) {
             if (e.kind() != ApiException.Kind.TOO_LARGE) {
                 throw e;
             }
-            warn(e);
-            nextComparison = System.nanoTime() + REFUSED.toNanos();
-            localTables
-                    .groups()
-                    .forEach(group -> acknowledged.putIfAbsent(group, SyncEntry.NOTHING));
+            reportFailure(e);
+            nextFullSyncNanos = System.nanoTime() + REJECTED_RETRY_DELAY.toNanos();
+            localTables.groups().forEach(group -> acknowledged.putIfAbsent(group, SyncEntry.EMPTY));
             return List.copyOf(acknowledged.keySet());
         }
     }
@@ -314,7 +312,7 @@ final class CatalogSync implements AutoCloseable {
      *
      * @return all groups that exist locally or in the catalog, or were previously acknowledged
      */
-    private Collection<String> compare() throws InterruptedException {
+    private Collection<String> readCatalog() throws InterruptedException {
         watches.forEach(Thread::interrupt);
         watches.clear();
         Map<String, SyncEntry> before = Map.copyOf(acknowledged);
@@ -327,27 +325,30 @@ final class CatalogSync implements AutoCloseable {
             beforeFirstSync.accept(List.of(catalogChecks));
             beforeFirstSync = null;
         }
-        Map<String, SyncEntry> theirs =
+        Map<String, SyncEntry> remote =
                 SyncEntry.byGroup(
                         view.services() == null ? List.of() : view.services(), catalogChecks);
-        if (!localTables.has(LocalTables.SERVICE_CONSUL)) {
+        if (!localTables.hasGroup(LocalTables.SERVICE_CONSUL)) {
             // The leader registers the "consul" service for each server, so do not deregister it.
-            theirs.remove(LocalTables.SERVICE_CONSUL);
+            remote.remove(LocalTables.SERVICE_CONSUL);
         }
         Set<String> groups = localTables.groups();
-        groups.addAll(theirs.keySet());
+        groups.addAll(remote.keySet());
         groups.addAll(before.keySet());
         for (String group : groups) {
-            learn(group, before.get(group), theirs.get(group));
+            recordCatalogState(group, before.get(group), remote.get(group));
         }
         if (view.node() == null) {
             // Poll instead of watching. The index of an unknown node changes whenever any node
             // registers, and many nodes may register at the same time.
-            nextComparison = System.nanoTime() + RETRY.toNanos();
+            nextFullSyncNanos = System.nanoTime() + RETRY_DELAY.toNanos();
             log.debug("anti-entropy did not find this node in the catalog, will poll");
             return groups;
         }
-        nextComparison = System.nanoTime() + INTERVAL.toNanos() + random.nextLong(SPREAD.toNanos());
+        nextFullSyncNanos =
+                System.nanoTime()
+                        + FULL_SYNC_INTERVAL.toNanos()
+                        + random.nextLong(FULL_SYNC_JITTER.toNanos());
         watch(CatalogEndpoint.NODE_SERVICES, services.index());
         watch(HealthEndpoint.NODE, checks.index());
         log.debug(
@@ -360,25 +361,26 @@ final class CatalogSync implements AutoCloseable {
     private ApiResponse read(RpcRoute route, long index) throws InterruptedException {
         return serverClient.call(
                 ServerRequest.of(route, localTables.node().node())
-                        .waiting(index, INTERVAL.plus(SPREAD)));
+                        .waiting(index, FULL_SYNC_INTERVAL.plus(FULL_SYNC_JITTER)));
     }
 
     /**
      * Records the catalog's entry as the acknowledged state of a group. Does nothing if the group
      * was pushed or invalidated since the full sync began, because the entry may then be stale.
      */
-    private void learn(String group, @Nullable SyncEntry before, @Nullable SyncEntry theirs) {
+    private void recordCatalogState(
+            String group, @Nullable SyncEntry before, @Nullable SyncEntry remote) {
         synchronized (localTables) {
             if (acknowledged.get(group) != before) {
                 return;
             }
-            if (theirs != null) {
-                localTables.adopt(group, before, theirs);
+            if (remote != null) {
+                localTables.mergeFromCatalog(group, before, remote);
             }
-            if (theirs == null && !localTables.has(group)) {
+            if (remote == null && !localTables.hasGroup(group)) {
                 acknowledged.remove(group);
             } else {
-                acknowledged.put(group, theirs == null ? SyncEntry.NOTHING : theirs);
+                acknowledged.put(group, remote == null ? SyncEntry.EMPTY : remote);
             }
         }
     }
@@ -394,7 +396,7 @@ final class CatalogSync implements AutoCloseable {
                         log.debug(
                                 "anti-entropy full sync requested by catalog watch: index={}",
                                 index);
-                        compareSoon();
+                        requestFullSync();
                     } catch (InterruptedException e) {
                         // The watch was canceled by a full sync, which starts a new one, or by
                         // shutdown.
@@ -414,13 +416,14 @@ final class CatalogSync implements AutoCloseable {
             if (!Thread.currentThread().isInterrupted()) {
                 log.debug("anti-entropy catalog watch failed: error=\"{}\"", e.text());
             }
-            Thread.sleep(random.nextLong(AFTER_TROUBLE.toMillis()));
+            Thread.sleep(random.nextLong(WATCH_FAILURE_JITTER.toMillis()));
             return;
         }
-        long latest = System.nanoTime() + MAX_BURST.toNanos();
+        long deadlineNanos = System.nanoTime() + MAX_DEBOUNCE_DELAY.toNanos();
         do {
-            Thread.sleep(SETTLE);
-        } while (System.nanoTime() - lastSent < SETTLE.toNanos() && System.nanoTime() - latest < 0);
+            Thread.sleep(DEBOUNCE_DELAY);
+        } while (System.nanoTime() - lastPushNanos < DEBOUNCE_DELAY.toNanos()
+                && System.nanoTime() - deadlineNanos < 0);
     }
 
     /**
@@ -429,68 +432,68 @@ final class CatalogSync implements AutoCloseable {
      *
      * @throws ApiException after a transient failure or an internal server error
      */
-    private void sendAll(Collection<String> groups) {
-        var trouble = new AtomicReference<@Nullable ApiException>();
-        var names = Thread.ofVirtual().name("push-", 0).factory();
-        try (var threads = Executors.newFixedThreadPool(PARALLEL, names)) {
+    private void pushAll(Collection<String> groups) {
+        var lastFailure = new AtomicReference<@Nullable ApiException>();
+        var threadFactory = Thread.ofVirtual().name("push-", 0).factory();
+        try (var threads = Executors.newFixedThreadPool(MAX_CONCURRENT_PUSHES, threadFactory)) {
             for (String group : groups) {
                 threads.execute(() -> {
                     try {
                         // Skip the remaining groups after a failure, unless it is an internal
                         // error, which may be specific to one group.
-                        ApiException failure = trouble.get();
+                        ApiException failure = lastFailure.get();
                         if (failure == null || failure.kind() == ApiException.Kind.INTERNAL) {
-                            send(group);
+                            push(group);
                         }
                     } catch (ApiException e) {
-                        trouble.set(e);
+                        lastFailure.set(e);
                     }
                 });
             }
         }
-        ApiException first = trouble.get();
-        if (first != null) {
-            throw first;
+        ApiException error = lastFailure.get();
+        if (error != null) {
+            throw error;
         }
     }
 
-    private boolean isBehind(String group, SyncEntry wanted) {
-        SyncEntry has = acknowledged.get(group);
-        return has != null && (!has.equals(wanted) || isNodeBehind(group));
+    private boolean isOutOfSync(String group, SyncEntry desired) {
+        SyncEntry current = acknowledged.get(group);
+        return current != null && (!current.equals(desired) || isNodeOutOfSync(group));
     }
 
-    private boolean isNodeBehind(String group) {
-        return group.equals(LocalTables.NODE) && isNodeBehind();
+    private boolean isNodeOutOfSync(String group) {
+        return group.equals(LocalTables.NODE) && isNodeOutOfSync();
     }
 
-    private boolean isNodeBehind() {
+    private boolean isNodeOutOfSync() {
         return !localTables.node().equals(acknowledgedNode);
     }
 
     /** Pushes the difference between the desired and the acknowledged state of a group. */
-    private void send(String group) {
+    private void push(String group) {
         try {
-            synchronized (sending.of(group)) {
-                SyncEntry wanted = localTables.wanted(group);
+            synchronized (pushLocks.of(group)) {
+                SyncEntry desired = localTables.desiredState(group);
                 for (int round = 0;
-                        round < MAX_ROUNDS && !closed && isBehind(group, wanted);
+                        round < MAX_PUSH_ROUNDS && !closed && isOutOfSync(group, desired);
                         round++) {
-                    SyncEntry has = acknowledged.getOrDefault(group, SyncEntry.NOTHING);
-                    deregister(has, wanted);
-                    register(group, has, wanted);
-                    acknowledged.put(group, wanted);
-                    lastSent = System.nanoTime();
-                    wanted = localTables.wanted(group);
+                    SyncEntry current = acknowledged.getOrDefault(group, SyncEntry.EMPTY);
+                    deregister(current, desired);
+                    register(group, current, desired);
+                    acknowledged.put(group, desired);
+                    lastPushNanos = System.nanoTime();
+                    desired = localTables.desiredState(group);
                 }
             }
-            if (refused.remove(group) != null) {
+            if (rejections.remove(group) != null) {
                 log.debug("anti-entropy cleared rejection: service=\"{}\"", group);
-                refusals.accept(refused);
+                rejectionListener.accept(rejections);
             }
         } catch (ApiException e) {
             switch (e.kind()) {
                 case OVERLOADED, NO_LEADER, TIMEOUT, UNKNOWN, RESULT_LOST, INTERNAL -> throw e;
-                default -> refused(group, e);
+                default -> recordRejection(group, e);
             }
         } catch (RuntimeException e) {
             log.error(
@@ -498,32 +501,33 @@ final class CatalogSync implements AutoCloseable {
         }
     }
 
-    private void refused(String group, ApiException e) {
-        String why =
+    private void recordRejection(String group, ApiException e) {
+        String reason =
                 e.kind() == ApiException.Kind.FORBIDDEN
                         ? "permission denied (for details, run \"registry acl denials\")"
                         : e.text();
-        if (!why.equals(refused.put(group, why))) {
+        if (!reason.equals(rejections.put(group, reason))) {
             log.warn(
                     "catalog rejected a change, will retry: service=\"{}\" error=\"{}\"",
                     group,
                     e.text());
-            refusals.accept(refused);
+            rejectionListener.accept(rejections);
         }
         synchronized (this) {
-            nextComparison = Math.min(nextComparison, System.nanoTime() + REFUSED.toNanos());
+            nextFullSyncNanos =
+                    Math.min(nextFullSyncNanos, System.nanoTime() + REJECTED_RETRY_DELAY.toNanos());
             notifyAll();
         }
     }
 
-    private void deregister(SyncEntry has, SyncEntry wanted) {
-        if (has.service() != null && wanted.service() == null) {
-            deregister(has.service().id(), "");
+    private void deregister(SyncEntry current, SyncEntry desired) {
+        if (current.service() != null && desired.service() == null) {
+            deregister(current.service().id(), "");
             return;
         }
-        for (String check : has.checks().keySet()) {
+        for (String check : current.checks().keySet()) {
             // Do not deregister a check that has moved to another service.
-            if (!wanted.checks().containsKey(check) && localTables.checkEntry(check) == null) {
+            if (!desired.checks().containsKey(check) && localTables.checkEntry(check) == null) {
                 deregister("", check);
             }
         }
@@ -537,17 +541,17 @@ final class CatalogSync implements AutoCloseable {
         log.info("deregistered from catalog: service=\"{}\" check=\"{}\"", service, check);
     }
 
-    private void register(String group, SyncEntry has, SyncEntry wanted) {
-        NodeService service = wanted.serviceNotIn(has);
-        List<HealthCheck> checks = wanted.checksNotIn(has);
-        if (service == null && checks.isEmpty() && !isNodeBehind(group)) {
+    private void register(String group, SyncEntry current, SyncEntry desired) {
+        NodeService service = desired.serviceNotIn(current);
+        List<HealthCheck> checks = desired.checksNotIn(current);
+        if (service == null && checks.isEmpty() && !isNodeOutOfSync(group)) {
             return;
         }
         try {
             int sent = 0;
             do {
                 int end = Math.min(checks.size(), sent + MAX_CHECKS_PER_REQUEST);
-                call(
+                sendRegistration(
                         localTables.token(group),
                         sent == 0 ? service : null,
                         checks.subList(sent, end));
@@ -555,18 +559,18 @@ final class CatalogSync implements AutoCloseable {
             } while (sent < checks.size());
             log.debug("synced to catalog: service=\"{}\" checks={}", group, checks.size());
         } catch (ApiException e) {
-            SyncEntry unknown = wanted.unknown();
+            SyncEntry unknown = desired.unknown();
             acknowledged.put(
                     group,
-                    service == null ? new SyncEntry(has.service(), unknown.checks()) : unknown);
+                    service == null ? new SyncEntry(current.service(), unknown.checks()) : unknown);
             if (e.kind() != ApiException.Kind.REFUSED
                     || service != null
-                    || wanted.service() == null) {
+                    || desired.service() == null) {
                 throw e;
             }
             // The checks may have been rejected because another client deregistered their service.
             // Retry with the service included.
-            register(group, SyncEntry.NOTHING, wanted);
+            register(group, SyncEntry.EMPTY, desired);
         }
     }
 
@@ -579,15 +583,16 @@ final class CatalogSync implements AutoCloseable {
      *
      * @param secret the ACL token, or empty for the agent's token
      */
-    private void call(String secret, @Nullable NodeService service, List<HealthCheck> checks) {
+    private void sendRegistration(
+            String secret, @Nullable NodeService service, List<HealthCheck> checks) {
         Node node = localTables.node();
         // Send check updates without the node data, so that they succeed even if the node update
         // is rejected.
-        boolean onlyResults = service == null && !checks.isEmpty();
-        boolean withNode = isNodeBehind() && !onlyResults;
+        boolean checksOnly = service == null && !checks.isEmpty();
+        boolean withNode = isNodeOutOfSync() && !checksOnly;
         if (withNode && !secret.isEmpty()) {
             try {
-                call("", null, List.of());
+                sendRegistration("", null, List.of());
             } catch (ApiException e) {
                 if (e.kind() != ApiException.Kind.FORBIDDEN) {
                     throw e;

@@ -37,7 +37,7 @@ final class CheckIds {
      * Returns a standalone check with defaults applied: the ID defaults to the name, and the name
      * to the ID.
      */
-    static CheckDefinition named(CheckDefinition check) {
+    static CheckDefinition withDefaults(CheckDefinition check) {
         String id = check.id().isEmpty() ? check.name() : check.id();
         return check.withIdentity(
                 id, check.name().isEmpty() ? id : check.name(), check.serviceId());
@@ -47,22 +47,22 @@ final class CheckIds {
      * Returns {@code ID@SERVICE} (or {@code ID@node}), the ID to use if the check's ID is taken by
      * a check of another service.
      */
-    static String distinct(CheckDefinition check) {
-        return check.id() + ownSuffix(check);
+    static String qualifiedId(CheckDefinition check) {
+        return check.id() + ownerSuffix(check);
     }
 
     /**
      * Returns the ID from the original definition, without the suffix that {@link #qualifiedId}
      * adds.
      */
-    static String definedAs(CheckDefinition check) {
-        String suffix = ownSuffix(check);
+    static String originalId(CheckDefinition check) {
+        String suffix = ownerSuffix(check);
         return check.id().endsWith(suffix)
                 ? check.id().substring(0, check.id().length() - suffix.length())
                 : check.id();
     }
 
-    private static String ownSuffix(CheckDefinition check) {
+    private static String ownerSuffix(CheckDefinition check) {
         return "@" + (check.serviceId().isEmpty() ? "node" : check.serviceId());
     }
 }

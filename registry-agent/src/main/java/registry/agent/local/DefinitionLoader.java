@@ -32,11 +32,11 @@ record DefinitionLoader(
         LocalStore store,
         LocalChecks localChecks,
         Timers timers) {
-    private static final String RESULT_LOST =
+    private static final String RESULT_LOST_OUTPUT =
             "The agent's database was repaired and the last status was lost. Waiting for the next TTL update.";
 
     void load(Definitions files) {
-        admit(files);
+        validate(files);
         LocalStore.Stored stored = store.load();
         LocalStore.Changes changes = store.changes();
         List<LocalCheck> created = new ArrayList<>();
@@ -54,34 +54,38 @@ record DefinitionLoader(
         }
         requireServices(files);
         for (CheckDefinition check : files.checks()) {
-            var swap = localTables.putCheck(CheckIds.named(check), Source.FILE, false);
-            created.addAll(Objects.requireNonNull(swap).created());
+            var changeSet = localTables.putCheck(CheckIds.withDefaults(check), Source.FILE, false);
+            created.addAll(Objects.requireNonNull(changeSet).created());
         }
         for (CheckDefinition check : stored.checks()) {
-            LocalCheck present = localTables.checkEntry(check.id());
-            boolean fromFile = present != null && present.isOf(check.serviceId());
-            LocalTables.ChangeSet swap =
+            LocalCheck existing = localTables.checkEntry(check.id());
+            boolean fromFile = existing != null && existing.belongsTo(check.serviceId());
+            LocalTables.ChangeSet changeSet =
                     fromFile ? null : localTables.putCheck(check, Source.API, false);
-            if (swap == null || present != null) {
+            if (changeSet == null || existing != null) {
                 changes.deleteCheck(check.id());
             }
-            for (LocalCheck each : swap == null ? List.<LocalCheck>of() : swap.created()) {
-                created.add(each);
-                if (present != null) {
-                    changes.putCheck(each.definition);
+            for (LocalCheck createdCheck :
+                    changeSet == null ? List.<LocalCheck>of() : changeSet.created()) {
+                created.add(createdCheck);
+                if (existing != null) {
+                    changes.putCheck(createdCheck.definition);
                 }
             }
         }
-        Set<String> left = new HashSet<>(stored.results().keySet());
+        Set<String> orphanedResults = new HashSet<>(stored.results().keySet());
         for (LocalCheck check : created) {
-            left.remove(LocalTables.group(check.id()));
+            orphanedResults.remove(LocalTables.group(check.id()));
             LocalStore.Result result = stored.results().get(LocalTables.group(check.id()));
             if (stored.resultsLost() && check.isTtl()) {
                 // Start as critical, because the definition's initial status could mark a failed
                 // instance as healthy.
                 result =
                         new LocalStore.Result(
-                                HealthCheck.CRITICAL, RESULT_LOST, timers.now().toEpochMilli(), 0);
+                                HealthCheck.CRITICAL,
+                                RESULT_LOST_OUTPUT,
+                                timers.now().toEpochMilli(),
+                                0);
                 changes.putResult(check.id(), result);
             }
             restore(check, result);
@@ -89,9 +93,9 @@ record DefinitionLoader(
         if (stored.resultsLost()) {
             changes.clearResultsLost();
         }
-        left.forEach(changes::deleteResult);
+        orphanedResults.forEach(changes::deleteResult);
         changes.submit();
-        created.forEach(localChecks::begin);
+        created.forEach(localChecks::start);
     }
 
     private List<LocalCheck> put(
@@ -103,22 +107,22 @@ record DefinitionLoader(
      * Restores the last stored result of a check. A TTL check whose deadline has passed becomes
      * critical.
      */
-    private void restore(LocalCheck check, LocalStore.@Nullable Result before) {
+    private void restore(LocalCheck check, LocalStore.@Nullable Result storedResult) {
         check.restored = true;
-        if (before == null) {
+        if (storedResult == null) {
             return;
         }
         check.hasResult = true;
-        check.resultMillis = before.timeMillis();
-        check.storedDeadlineMillis = before.deadlineMillis();
-        var last = new CheckResult(before.status(), before.output());
+        check.resultMillis = storedResult.timeMillis();
+        check.storedDeadlineMillis = storedResult.deadlineMillis();
+        var last = new CheckResult(storedResult.status(), storedResult.output());
         Instant since = null;
         Duration ttl = check.definition.ttl();
         if (check.isTtl()
                 && ttl != null
                 && !last.status().equals(HealthCheck.CRITICAL)
                 && timers.now().toEpochMilli()
-                        >= before.deadlineMillis() + LocalCheck.deadlineSlack(ttl)) {
+                        >= storedResult.deadlineMillis() + LocalCheck.deadlineSlack(ttl)) {
             last = TtlCheck.expiredResult(last.output());
             since = LocalCheck.now(timers);
         }
@@ -130,7 +134,7 @@ record DefinitionLoader(
     }
 
     void reload(Definitions files) {
-        admit(files);
+        validate(files);
         requireServices(files);
         Set<String> services = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
         files.services().forEach(service -> services.add(service.id()));
@@ -150,18 +154,18 @@ record DefinitionLoader(
                         all -> all.deleteService(service.id()));
             }
         }
-        reloadChecks(files.checks().stream().map(CheckIds::named).toList());
+        reloadChecks(files.checks().stream().map(CheckIds::withDefaults).toList());
     }
 
     private void reloadChecks(List<CheckDefinition> checks) {
-        Set<String> wanted = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
-        checks.forEach(check -> wanted.add(CheckIds.distinct(check)));
+        Set<String> desiredIds = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
+        checks.forEach(check -> desiredIds.add(CheckIds.qualifiedId(check)));
         for (LocalCheck entry : localTables.allChecks()) {
             CheckDefinition check = entry.definition;
             if (entry.source == Source.FILE
-                    && !entry.listed
-                    && !wanted.contains(check.id())
-                    && !wanted.contains(CheckIds.distinct(check))) {
+                    && !entry.embedded
+                    && !desiredIds.contains(check.id())
+                    && !desiredIds.contains(CheckIds.qualifiedId(check))) {
                 localChecks.change(() -> localTables.removeCheck(check.id()), all -> {});
             }
         }
@@ -170,27 +174,27 @@ record DefinitionLoader(
         }
     }
 
-    private void admit(Definitions files) {
+    private void validate(Definitions files) {
         for (ServiceDefinition service : files.services()) {
             try {
-                admit(service, CheckIds.ofService(service), Source.FILE);
+                validate(service, CheckIds.ofService(service), Source.FILE);
             } catch (ApiException e) {
                 throw ApiException.refused(
                         "Failed to register service '" + service.id() + "': " + e.text());
             }
         }
-        files.checks().forEach(check -> admit(check, Source.FILE));
+        files.checks().forEach(check -> validate(check, Source.FILE));
     }
 
-    void admit(ServiceDefinition service, List<CheckDefinition> checks, Source source) {
+    void validate(ServiceDefinition service, List<CheckDefinition> checks, Source source) {
         DefinitionValidator.taggedAddressFault(service.taggedAddresses())
-                .ifPresent(fault -> {
-                    throw ApiException.refused(fault);
+                .ifPresent(error -> {
+                    throw ApiException.refused(error);
                 });
         if (source == Source.API) {
             FieldLimits.check(ServiceMapper.nodeService(ServiceMapper.agentService(service, "")));
         }
-        checks.forEach(check -> admit(check, source));
+        checks.forEach(check -> validate(check, source));
     }
 
     /**
@@ -200,7 +204,7 @@ record DefinitionLoader(
      * @throws ApiException REFUSED for a script check that is not allowed from this source;
      *     BAD_REQUEST if a limit is exceeded
      */
-    void admit(CheckDefinition check, Source source) {
+    void validate(CheckDefinition check, Source source) {
         if (source == Source.API) {
             FieldLimits.check(ServiceMapper.healthCheck(check, "", null));
         }

@@ -19,7 +19,7 @@ final class LocalCheck {
     final LocalState.Source source;
 
     /** Whether the check is part of its service's definition, as opposed to a standalone check. */
-    final boolean listed;
+    final boolean embedded;
 
     HealthCheck view;
 
@@ -31,7 +31,7 @@ final class LocalCheck {
     @Nullable TtlCheck ttl;
 
     /** The timer that syncs a deferred output change to the catalog. */
-    Timers.@Nullable Timer deferred;
+    Timers.@Nullable Timer deferredSync;
 
     /** The previous output, which the catalog keeps while an update is deferred; otherwise null. */
     @Nullable String deferredOutput;
@@ -56,16 +56,16 @@ final class LocalCheck {
     LocalCheck(
             CheckDefinition definition,
             LocalState.Source source,
-            boolean listed,
+            boolean embedded,
             HealthCheck view) {
         this.definition = definition;
         this.source = source;
-        this.listed = listed;
+        this.embedded = embedded;
         this.view = view;
     }
 
     /** Copies the state of the check that this one replaces. */
-    void continueAs(LocalCheck old) {
+    void inheritState(LocalCheck old) {
         HealthCheck last = old.view;
         view = ServiceMapper.withResult(view, last.status(), last.since(), last.output());
         hasResult = old.hasResult;
@@ -78,14 +78,14 @@ final class LocalCheck {
     /** Records the running job. Returns false if the check has been removed in the meantime. */
     boolean start(CheckScheduler.Job running) {
         job = running;
-        ttl = running instanceof TtlCheck silence ? silence : null;
+        ttl = running instanceof TtlCheck ttlCheck ? ttlCheck : null;
         return !removed;
     }
 
     /** Cancels the deferred output sync and returns the job that the caller must stop, or null. */
     CheckScheduler.@Nullable Job stop() {
-        if (deferred != null) {
-            deferred.cancel();
+        if (deferredSync != null) {
+            deferredSync.cancel();
         }
         return job;
     }
@@ -120,7 +120,7 @@ final class LocalCheck {
         Instant since = inCatalog.since();
         return restored
                 && !definition.type().isEmpty()
-                && isOf(inCatalog.serviceId())
+                && belongsTo(inCatalog.serviceId())
                 && !view.status().equals(HealthCheck.CRITICAL)
                 && !inCatalog.status().equals(HealthCheck.PASSING)
                 && since != null
@@ -134,11 +134,12 @@ final class LocalCheck {
      * @return the changes, or null if the result is obsolete because the check was removed or its
      *     TTL was reset after it expired
      */
-    @Nullable Update updateStatus(String status, String output, boolean isReport, Timers timers) {
-        if (removed || ttl != null && !isReport && !ttl.isExpired()) {
+    @Nullable Update updateStatus(
+            String status, String output, boolean isTtlUpdate, Timers timers) {
+        if (removed || ttl != null && !isTtlUpdate && !ttl.isExpired()) {
             return null;
         }
-        if (ttl != null && isReport) {
+        if (ttl != null && isTtlUpdate) {
             ttl.reset();
         }
         HealthCheck before = view;
@@ -159,7 +160,8 @@ final class LocalCheck {
             deferredOutput =
                     newStatus ? null : Objects.requireNonNullElse(deferredOutput, before.output());
         }
-        return new Update(before.status(), status, first, newStatus, newOutput, isRowOld());
+        return new Update(
+                before.status(), status, first, newStatus, newOutput, isStoredDeadlineStale());
     }
 
     /** Returns the current time at the millisecond precision of the API. */
@@ -168,27 +170,27 @@ final class LocalCheck {
     }
 
     /** Returns the check as it should appear in the catalog, without a deferred output change. */
-    HealthCheck registered() {
+    HealthCheck catalogView() {
         String output = deferredOutput;
         return output == null ? view : view.with(c -> c.output = output);
     }
 
     /** Returns the row for the current result and records its TTL deadline as stored. */
     LocalStore.Result resultToStore() {
-        Duration silence = definition.ttl();
+        Duration ttlDuration = definition.ttl();
         storedDeadlineMillis =
-                ttl == null || silence == null ? 0 : resultMillis + silence.toMillis();
+                ttl == null || ttlDuration == null ? 0 : resultMillis + ttlDuration.toMillis();
         return new LocalStore.Result(
                 view.status(), view.output(), resultMillis, storedDeadlineMillis);
     }
 
     /** Returns whether the stored TTL deadline lags by more than {@link #deadlineSlack}. */
-    private boolean isRowOld() {
-        Duration silence = definition.ttl();
+    private boolean isStoredDeadlineStale() {
+        Duration ttlDuration = definition.ttl();
         return ttl != null
-                && silence != null
-                && resultMillis + silence.toMillis() - storedDeadlineMillis
-                        > deadlineSlack(silence);
+                && ttlDuration != null
+                && resultMillis + ttlDuration.toMillis() - storedDeadlineMillis
+                        > deadlineSlack(ttlDuration);
     }
 
     /**
@@ -210,7 +212,7 @@ final class LocalCheck {
     /**
      * Returns whether the check belongs to the given service, or to the node if the ID is empty.
      */
-    boolean isOf(String serviceId) {
+    boolean belongsTo(String serviceId) {
         return definition.serviceId().equalsIgnoreCase(serviceId);
     }
 

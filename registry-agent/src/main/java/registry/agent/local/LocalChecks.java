@@ -47,7 +47,7 @@ final class LocalChecks implements AutoCloseable {
     private final CatalogSync catalogSync;
     private final Timers timers;
     private final RandomGenerator random;
-    private volatile AliasPermissions aliasPermissions = (secret, right, onResolved) -> true;
+    private volatile AliasPermissions aliasPermissions = (secret, permission, onResolved) -> true;
     private volatile boolean discardOutput;
     private volatile boolean closed;
 
@@ -97,36 +97,36 @@ final class LocalChecks implements AutoCloseable {
             Consumer<LocalStore.Changes> serviceRows) {
         LocalStore.Changes changes = store.changes();
         serviceRows.accept(changes);
-        LocalTables.ChangeSet swap;
+        LocalTables.ChangeSet changeSet;
         CompletionStage<Long> submitted;
         synchronized (localTables) {
-            swap = change.get();
-            if (swap == null) {
+            changeSet = change.get();
+            if (changeSet == null) {
                 return null;
             }
             // Invalidate under the lock. Otherwise anti-entropy could push the change first, and
             // it would be sent twice.
-            catalogSync.forget(swap.touched());
-            addCheckRows(swap, changes);
+            catalogSync.invalidate(changeSet.touched());
+            addCheckRows(changeSet, changes);
             submitted = changes.submit();
         }
-        swap.removed().forEach(this::stop);
-        swap.created().forEach(this::begin);
-        swap.again().forEach(this::beginAgain);
-        localTables.wakeWatchers();
-        followAliases();
+        changeSet.removed().forEach(this::stop);
+        changeSet.created().forEach(this::start);
+        changeSet.again().forEach(this::restart);
+        localTables.notifyWatchers();
+        updateAliases();
         return submitted;
     }
 
-    private static void addCheckRows(LocalTables.ChangeSet swap, LocalStore.Changes changes) {
-        for (LocalCheck check : swap.removed()) {
-            if (swap.created().stream()
+    private static void addCheckRows(LocalTables.ChangeSet changeSet, LocalStore.Changes changes) {
+        for (LocalCheck check : changeSet.removed()) {
+            if (changeSet.created().stream()
                     .noneMatch(other -> other.id().equalsIgnoreCase(check.id()))) {
                 changes.deleteCheck(check.id());
                 changes.deleteResult(check.id());
             }
         }
-        for (LocalCheck check : swap.created()) {
+        for (LocalCheck check : changeSet.created()) {
             if (check.source == LocalState.Source.API) {
                 changes.putCheck(check.definition);
             } else {
@@ -136,12 +136,12 @@ final class LocalChecks implements AutoCloseable {
     }
 
     /** Starts running a check that has been added to the tables. */
-    void begin(LocalCheck check) {
-        String definedAs = CheckIds.definedAs(check.definition);
-        if (!definedAs.equals(check.id())) {
+    void start(LocalCheck check) {
+        String originalId = CheckIds.originalId(check.definition);
+        if (!originalId.equals(check.id())) {
             log.warn(
                     "duplicate check ID, registered under a qualified ID: check={} id={}",
-                    definedAs,
+                    originalId,
                     check.id());
         }
         if (check.definition.type().isEmpty() || check.isLocalAlias(node)) {
@@ -151,19 +151,20 @@ final class LocalChecks implements AutoCloseable {
         CheckScheduler.Job job;
         Duration ttl = check.definition.ttl();
         if (check.isTtl() && ttl != null) {
-            var silence = new TtlCheck(ttl, timers, () -> expire(check));
-            silence.reset();
-            job = silence;
+            var ttlCheck = new TtlCheck(ttl, timers, () -> expire(check));
+            ttlCheck.reset();
+            job = ttlCheck;
         } else {
-            boolean confined = check.source == LocalState.Source.API && !config.enableLinkLocal();
+            boolean blockLinkLocal =
+                    check.source == LocalState.Source.API && !config.enableLinkLocal();
             job =
                     scheduler.start(
                             check.definition,
-                            confined,
+                            blockLinkLocal,
                             new AgentTokenClient(servers, () -> localTables.aliasToken(check)),
                             result -> updateStatus(check, result, false));
         }
-        if (!localTables.with(() -> check.start(job)) || closed) {
+        if (!localTables.withLock(() -> check.start(job)) || closed) {
             job.stop();
         }
     }
@@ -172,17 +173,17 @@ final class LocalChecks implements AutoCloseable {
      * Runs a re-registered check immediately, or resets its TTL. The check keeps its state, but the
      * service may have just been restarted.
      */
-    private void beginAgain(LocalCheck check) {
-        CheckScheduler.Job job = localTables.with(() -> check.job);
-        if (job instanceof TtlCheck silence) {
-            silence.reset();
+    private void restart(LocalCheck check) {
+        CheckScheduler.Job job = localTables.withLock(() -> check.job);
+        if (job instanceof TtlCheck ttlCheck) {
+            ttlCheck.reset();
         } else if (job != null) {
             job.runNow();
         }
     }
 
     private void stop(LocalCheck check) {
-        CheckScheduler.Job job = localTables.with(check::stop);
+        CheckScheduler.Job job = localTables.withLock(check::stop);
         if (job != null) {
             job.stop();
         }
@@ -193,7 +194,7 @@ final class LocalChecks implements AutoCloseable {
     /** Marks a TTL check as critical after its TTL has expired. Called on the timer thread. */
     private void expire(LocalCheck check) {
         Thread.startVirtualThread(() -> {
-            HealthCheck view = localTables.with(() -> check.view);
+            HealthCheck view = localTables.withLock(() -> check.view);
             if (!view.status().equals(HealthCheck.CRITICAL)
                     || !view.output().startsWith(TtlCheck.EXPIRED_OUTPUT)) {
                 updateStatus(check, TtlCheck.expiredResult(view.output()), false);
@@ -207,7 +208,7 @@ final class LocalChecks implements AutoCloseable {
      * @return whether the status or the output changed
      */
     boolean updateTtl(LocalCheck check, CheckResult reported) {
-        return updateStatus(check, cut(check, reported), true);
+        return updateStatus(check, truncateOutput(check, reported), true);
     }
 
     /**
@@ -216,20 +217,20 @@ final class LocalChecks implements AutoCloseable {
      * them with the older stored result.
      */
     void restoreFailures(List<HealthCheck> inCatalog) {
-        for (HealthCheck known : inCatalog) {
-            LocalCheck check = localTables.checkEntry(known.checkId());
+        for (HealthCheck catalogCheck : inCatalog) {
+            LocalCheck check = localTables.checkEntry(catalogCheck.checkId());
             if (check != null) {
-                var failure = new CheckResult(known.status(), known.output());
-                update(check, () -> check.missedFailure(known) ? failure : null, true);
+                var failure = new CheckResult(catalogCheck.status(), catalogCheck.output());
+                update(check, () -> check.missedFailure(catalogCheck) ? failure : null, true);
             }
         }
-        followAliases();
+        updateAliases();
     }
 
-    private boolean updateStatus(LocalCheck check, CheckResult found, boolean isReport) {
-        boolean changed = update(check, () -> found, isReport);
+    private boolean updateStatus(LocalCheck check, CheckResult newResult, boolean isTtlUpdate) {
+        boolean changed = update(check, () -> newResult, isTtlUpdate);
         if (changed) {
-            followAliases();
+            updateAliases();
         }
         return changed;
     }
@@ -243,16 +244,16 @@ final class LocalChecks implements AutoCloseable {
      * @return whether the status or the output changed
      */
     private boolean update(
-            LocalCheck check, Supplier<@Nullable CheckResult> found, boolean isReport) {
+            LocalCheck check, Supplier<@Nullable CheckResult> newResult, boolean isTtlUpdate) {
         LocalCheck.Update update;
         String output;
         synchronized (localTables) {
-            CheckResult result = found.get();
+            CheckResult result = newResult.get();
             if (result == null || closed) {
                 return false;
             }
             output = discardOutput ? "" : result.output();
-            update = check.updateStatus(result.status(), output, isReport, timers);
+            update = check.updateStatus(result.status(), output, isTtlUpdate, timers);
             if (update != null && update.needsWrite()) {
                 LocalStore.Changes changes = store.changes();
                 changes.putResult(check.id(), check.resultToStore());
@@ -279,9 +280,9 @@ final class LocalChecks implements AutoCloseable {
             }
         }
         if (update.newStatus()) {
-            catalogSync.sendSoon(check.group());
+            catalogSync.scheduleSync(check.group());
         } else if (update.newOutput()) {
-            sendOutput(check, update.first());
+            scheduleOutputSync(check, update.first());
         }
         return update.newStatus() || update.newOutput();
     }
@@ -290,10 +291,10 @@ final class LocalChecks implements AutoCloseable {
      * Schedules the sync of an output change. The first output is not deferred, because the catalog
      * does not yet show why the check is failing.
      */
-    private void sendOutput(LocalCheck check, boolean first) {
+    private void scheduleOutputSync(LocalCheck check, boolean first) {
         Duration interval = config.updateInterval();
         if (first || interval.isZero()) {
-            outputIsDue(check);
+            syncOutput(check);
             return;
         }
         // Add jitter of 50% in either direction to spread the updates of checks whose output
@@ -301,22 +302,22 @@ final class LocalChecks implements AutoCloseable {
         Duration delay =
                 interval.dividedBy(2).plusNanos(random.nextLong(Math.max(1, interval.toNanos())));
         synchronized (localTables) {
-            if (check.deferred == null && !check.removed) {
-                check.deferred = timers.after(delay, () -> outputIsDue(check));
+            if (check.deferredSync == null && !check.removed) {
+                check.deferredSync = timers.after(delay, () -> syncOutput(check));
             }
         }
     }
 
-    private void outputIsDue(LocalCheck check) {
+    private void syncOutput(LocalCheck check) {
         synchronized (localTables) {
-            check.deferred = null;
+            check.deferredSync = null;
             check.deferredOutput = null;
         }
-        catalogSync.sendSoon(check.group());
+        catalogSync.scheduleSync(check.group());
     }
 
     /** Re-evaluates the aliases of local services, including aliases of aliases. */
-    void followAliases() {
+    void updateAliases() {
         boolean changes = true;
         for (int step = 0; changes && step < MAX_ALIAS_STEPS; step++) {
             changes = false;
@@ -328,15 +329,17 @@ final class LocalChecks implements AutoCloseable {
 
     private CheckResult evaluateAlias(LocalCheck alias) {
         Predicate<Permission> hasPermission =
-                right ->
+                permission ->
                         alias.source == LocalState.Source.FILE
                                 || aliasPermissions.allows(
-                                        localTables.aliasToken(alias), right, this::followAliases);
-        return cut(alias, localTables.judge(alias, hasPermission));
+                                        localTables.aliasToken(alias),
+                                        permission,
+                                        this::updateAliases);
+        return truncateOutput(alias, localTables.evaluateAlias(alias, hasPermission));
     }
 
-    private CheckResult cut(LocalCheck check, CheckResult result) {
-        String output = head(result.output(), scheduler.outputMaxSize(check.definition));
+    private CheckResult truncateOutput(LocalCheck check, CheckResult result) {
+        String output = truncate(result.output(), scheduler.outputMaxSize(check.definition));
         return new CheckResult(result.status(), output);
     }
 
@@ -344,7 +347,7 @@ final class LocalChecks implements AutoCloseable {
      * Truncates text to {@code maxBytes} of UTF-8 and appends the original size, in the format of
      * Consul 1.9.8.
      */
-    private static String head(String text, int maxBytes) {
+    private static String truncate(String text, int maxBytes) {
         if (text.length() * 3L <= maxBytes) {
             return text;
         }

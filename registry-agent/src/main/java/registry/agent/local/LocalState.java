@@ -40,7 +40,7 @@ import registry.rpc.ServerClient;
  */
 public final class LocalState implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(LocalState.class);
-    private static final Duration STOP_LIMIT = Duration.ofSeconds(2);
+    private static final Duration STOP_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration REAP_INTERVAL = Duration.ofSeconds(30);
     private static final Duration MIN_REAP_AFTER = Duration.ofMinutes(1);
 
@@ -115,8 +115,8 @@ public final class LocalState implements AutoCloseable {
      * Sets the listener for registrations that the servers reject. It receives the current reasons
      * by lowercase service ID, with an empty key for the node.
      */
-    public void onRefusals(Consumer<Map<String, String>> listener) {
-        catalogSync.onRefusals(listener);
+    public void onRejections(Consumer<Map<String, String>> listener) {
+        catalogSync.onRejections(listener);
     }
 
     /**
@@ -137,17 +137,17 @@ public final class LocalState implements AutoCloseable {
      * Starts anti-entropy and the deregistration of critical services. Must be called at most once.
      */
     public void startSync() {
-        reapLater();
+        scheduleReap();
         catalogSync.start(localChecks::restoreFailures);
     }
 
     /** Schedules {@link #reap} to run periodically, starting one interval from now. */
-    private void reapLater() {
+    private void scheduleReap() {
         timers.after(
                 REAP_INTERVAL,
                 () -> {
                     Thread.ofVirtual().name("reaper").start(this::reap);
-                    reapLater();
+                    scheduleReap();
                 });
     }
 
@@ -163,7 +163,7 @@ public final class LocalState implements AutoCloseable {
                 continue;
             }
             Duration limit = after.compareTo(MIN_REAP_AFTER) < 0 ? MIN_REAP_AFTER : after;
-            if (localTables.with(() -> check.criticalNanos(timers.nanos())) > limit.toNanos()
+            if (localTables.withLock(() -> check.criticalNanos(timers.nanos())) > limit.toNanos()
                     && removeService(service)) {
                 log.info(
                         "deregistered service with critical health: service={} check={} after={}",
@@ -184,7 +184,7 @@ public final class LocalState implements AutoCloseable {
     public void load(Definitions files) {
         loader.load(files);
         loaded.countDown();
-        localChecks.followAliases();
+        localChecks.updateAliases();
     }
 
     /**
@@ -197,12 +197,12 @@ public final class LocalState implements AutoCloseable {
     public void reload(Definitions files) {
         awaitLoaded();
         loader.reload(files);
-        catalogSync.sendSoon();
+        catalogSync.scheduleSync();
     }
 
     public void updateNode(Node node) {
         localTables.node(node);
-        catalogSync.sendSoon();
+        catalogSync.scheduleSync();
     }
 
     /** Sets whether check output is discarded. Takes effect with each check's next result. */
@@ -232,8 +232,8 @@ public final class LocalState implements AutoCloseable {
      *
      * @return an action that removes the listener
      */
-    public Runnable watchServices(Runnable changed) {
-        return localTables.watch(changed);
+    public Runnable watchServices(Runnable listener) {
+        return localTables.watch(listener);
     }
 
     /** Returns all checks by ID, in their catalog form with Raft indexes of 0. */
@@ -262,10 +262,10 @@ public final class LocalState implements AutoCloseable {
     public void addService(ServiceDefinition definition, boolean replaceExistingChecks) {
         awaitLoaded();
         List<CheckDefinition> checks = CheckIds.ofService(definition);
-        loader.admit(definition, checks, Source.API);
-        requireHeap();
+        loader.validate(definition, checks, Source.API);
+        requireFreeHeap();
         if (!replaceExistingChecks) {
-            requireRoom(definition.id(), checks);
+            enforceCheckLimit(definition.id(), checks);
         }
         change(
                 definition.id(),
@@ -291,20 +291,20 @@ public final class LocalState implements AutoCloseable {
      */
     public void addCheck(CheckDefinition definition) {
         awaitLoaded();
-        CheckDefinition check = CheckIds.named(definition);
-        loader.admit(check, Source.API);
+        CheckDefinition check = CheckIds.withDefaults(definition);
+        loader.validate(check, Source.API);
         if (!HealthCheck.isMaintenance(check.id())) {
-            requireHeap();
+            requireFreeHeap();
         }
         String service = check.serviceId();
-        requireRoom(service, List.of(check));
+        enforceCheckLimit(service, List.of(check));
         if (!change(service, () -> localTables.putCheck(check, Source.API, false), changes -> {})) {
             throw ApiException.notFound("ServiceID \"" + service + "\" does not exist");
         }
     }
 
     /** Rejects a registration if more than seven eighths of the heap are in use. */
-    private static void requireHeap() {
+    private static void requireFreeHeap() {
         HeapMonitor heap = HeapMonitor.ofProcess();
         if (heap.checkExceeds(heap.max() / 8 * 7)) {
             throw ApiException.refused(
@@ -318,13 +318,13 @@ public final class LocalState implements AutoCloseable {
      * Rejects new checks that would exceed the per-service limit. Existing checks can always be
      * updated.
      */
-    private void requireRoom(String serviceId, List<CheckDefinition> more) {
+    private void enforceCheckLimit(String serviceId, List<CheckDefinition> newChecks) {
         LocalService service = localTables.serviceEntry(serviceId);
         long added =
-                more.stream()
+                newChecks.stream()
                         .filter(check -> !HealthCheck.isMaintenance(check.id()))
                         .map(check -> localTables.checksDefinedAs(check.id()).stream())
-                        .filter(known -> known.noneMatch(check -> check.isOf(serviceId)))
+                        .filter(known -> known.noneMatch(check -> check.belongsTo(serviceId)))
                         .count();
         if (service != null
                 && added > 0
@@ -354,7 +354,7 @@ public final class LocalState implements AutoCloseable {
     public boolean runCheck(String checkId) {
         awaitLoaded();
         LocalCheck check = localTables.checkEntry(checkId);
-        CheckScheduler.Job job = check == null ? null : localTables.with(() -> check.job);
+        CheckScheduler.Job job = check == null ? null : localTables.withLock(() -> check.job);
         return job != null && job.runNow();
     }
 
@@ -378,8 +378,8 @@ public final class LocalState implements AutoCloseable {
     private boolean change(
             String serviceId,
             Supplier<LocalTables.@Nullable ChangeSet> change,
-            Consumer<LocalStore.Changes> more) {
-        CompletionStage<Long> submitted = localChecks.change(change, more);
+            Consumer<LocalStore.Changes> serviceRows) {
+        CompletionStage<Long> submitted = localChecks.change(change, serviceRows);
         if (submitted == null) {
             return false;
         }
@@ -388,7 +388,7 @@ public final class LocalState implements AutoCloseable {
             // covers this write.
             CompletableFuture.runAsync(() -> store.sync(submitted), Thread::startVirtualThread);
         }
-        catalogSync.sendNow(LocalTables.group(serviceId));
+        catalogSync.syncNow(LocalTables.group(serviceId));
         store.sync(submitted);
         return true;
     }
@@ -411,7 +411,7 @@ public final class LocalState implements AutoCloseable {
             boolean changed = localChecks.updateTtl(check, new CheckResult(status, output));
             anyChanged |= changed;
             if (changed && !serverClient.leader().isEmpty()) {
-                catalogSync.sendNow(check.group());
+                catalogSync.syncNow(check.group());
             }
         }
         if (anyChanged) {
@@ -461,7 +461,7 @@ public final class LocalState implements AutoCloseable {
         loaded.countDown();
         localChecks.close();
         catalogSync.close();
-        scheduler.awaitStopped(STOP_LIMIT);
+        scheduler.awaitStopped(STOP_TIMEOUT);
         store.flush();
     }
 }

@@ -53,7 +53,7 @@ public final class LocalStore implements WatchStore {
      * The last result of a check. Times are in epoch milliseconds. Only TTL checks have a deadline.
      */
     record Result(String status, String output, long timeMillis, long deadlineMillis) {
-        private static final int HEAD = 17;
+        private static final int HEADER_BYTES = 17;
 
         /**
          * Encodes the result: the index in {@link #STATUSES} (1 byte), the time and the deadline (8
@@ -61,7 +61,7 @@ public final class LocalStore implements WatchStore {
          */
         byte[] toRow() {
             byte[] text = output.getBytes(StandardCharsets.UTF_8);
-            return ByteBuffer.allocate(HEAD + text.length)
+            return ByteBuffer.allocate(HEADER_BYTES + text.length)
                     .put((byte) STATUSES.indexOf(status))
                     .putLong(timeMillis)
                     .putLong(deadlineMillis)
@@ -74,7 +74,9 @@ public final class LocalStore implements WatchStore {
             String status = STATUSES.get(in.get());
             long time = in.getLong();
             long deadline = in.getLong();
-            var output = new String(row, HEAD, row.length - HEAD, StandardCharsets.UTF_8);
+            var output =
+                    new String(
+                            row, HEADER_BYTES, row.length - HEADER_BYTES, StandardCharsets.UTF_8);
             return new Result(status, output, time, deadline);
         }
     }
@@ -104,12 +106,12 @@ public final class LocalStore implements WatchStore {
      */
     public String nodeId(String configured) {
         byte[] stored = store.get(NodeStore.LOCAL, NODE_ID);
-        String before = stored == null ? "" : new String(stored, StandardCharsets.UTF_8);
+        String storedId = stored == null ? "" : new String(stored, StandardCharsets.UTF_8);
         String id =
                 !configured.isEmpty()
                         ? configured
-                        : before.isEmpty() ? UUID.randomUUID().toString() : before;
-        if (!id.equals(before)) {
+                        : storedId.isEmpty() ? UUID.randomUUID().toString() : storedId;
+        if (!id.equals(storedId)) {
             store.put(NodeStore.LOCAL, NODE_ID, id.getBytes(StandardCharsets.UTF_8), true);
             store.copies().keep(NodeStore.LOCAL, NODE_ID, id.getBytes(StandardCharsets.UTF_8));
         }
@@ -120,7 +122,7 @@ public final class LocalStore implements WatchStore {
      * Stores services and checks imported from Consul as API registrations, and blocks until they
      * are durable. Must be called before {@link #load}.
      */
-    public void adopt(List<ServiceDefinition> services, List<CheckDefinition> checks) {
+    public void importDefinitions(List<ServiceDefinition> services, List<CheckDefinition> checks) {
         Changes changes = changes();
         services.forEach(changes::putService);
         checks.forEach(changes::putCheck);
@@ -139,8 +141,8 @@ public final class LocalStore implements WatchStore {
      * Returns the node ID from the row backups of an unreadable database, or an empty string if
      * there is none.
      */
-    public static String nodeId(List<RowBackups.Row> copies) {
-        return copies.stream()
+    public static String nodeId(List<RowBackups.Row> backups) {
+        return backups.stream()
                 .filter(row -> row.family().equals(NodeStore.LOCAL))
                 .filter(row -> Arrays.equals(row.key(), NODE_ID))
                 .map(row -> new String(row.value(), StandardCharsets.UTF_8))
@@ -153,7 +155,7 @@ public final class LocalStore implements WatchStore {
         List<ServiceDefinition> services = new ArrayList<>();
         List<CheckDefinition> checks = new ArrayList<>();
         Map<String, Result> results = new HashMap<>();
-        List<RowBackups.Row> copied = new ArrayList<>();
+        List<RowBackups.Row> backedUp = new ArrayList<>();
         store.scan(
                 NodeStore.LOCAL,
                 new byte[0],
@@ -164,11 +166,11 @@ public final class LocalStore implements WatchStore {
                         case 'r' -> results.put(id(key), Result.ofRow(value));
                         default -> {}
                     }
-                    if (isCopied(key)) {
-                        copied.add(new RowBackups.Row(NodeStore.LOCAL, key, value));
+                    if (isBackedUp(key)) {
+                        backedUp.add(new RowBackups.Row(NodeStore.LOCAL, key, value));
                     }
                 });
-        store.copies().keepOnly(NodeStore.LOCAL, copied);
+        store.copies().keepOnly(NodeStore.LOCAL, backedUp);
         boolean resultsLost = store.get(NodeStore.LOCAL, utf8(RESULTS_LOST)) != null;
         return new Stored(services, checks, results, resultsLost);
     }
@@ -294,7 +296,7 @@ public final class LocalStore implements WatchStore {
                     },
                     false);
             rows.forEach((key, value) -> {
-                if (isCopied(utf8(key))) {
+                if (isBackedUp(utf8(key))) {
                     store.copies().keep(NodeStore.LOCAL, utf8(key), value);
                 }
             });
@@ -304,12 +306,12 @@ public final class LocalStore implements WatchStore {
 
     private boolean isStoredDefinition(byte[] key, byte @Nullable [] value) {
         return value != null
-                && isCopied(key)
+                && isBackedUp(key)
                 && Arrays.equals(store.get(NodeStore.LOCAL, key), value);
     }
 
     /** Returns whether the row is backed up outside the database. */
-    private static boolean isCopied(byte[] key) {
+    private static boolean isBackedUp(byte[] key) {
         return key[0] == 's' || key[0] == 'c' || Arrays.equals(key, NODE_ID);
     }
 

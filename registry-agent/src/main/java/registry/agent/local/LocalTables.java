@@ -145,7 +145,7 @@ final class LocalTables {
         Stream.ofNullable(checks.get(id)).forEach(all::add);
         // Find the IDs that CheckIds.qualifiedId() generates.
         for (LocalCheck other : checks.subMap(id + "@", id + "@\uffff").values()) {
-            if (CheckIds.definedAs(other.definition).equalsIgnoreCase(id)) {
+            if (CheckIds.originalId(other.definition).equalsIgnoreCase(id)) {
                 all.add(other);
             }
         }
@@ -185,7 +185,7 @@ final class LocalTables {
      * Evaluates a local alias check against the node-level checks and those of its target service,
      * excluding the alias itself.
      */
-    synchronized CheckResult judge(LocalCheck alias, Predicate<Permission> hasPermission) {
+    synchronized CheckResult evaluateAlias(LocalCheck alias, Predicate<Permission> hasPermission) {
         String service = alias.definition.aliasService();
         List<HealthCheck> others =
                 checksOf(service).stream()
@@ -208,9 +208,9 @@ final class LocalTables {
      * configuration file can get an empty token, which selects the agent's token.
      */
     String aliasToken(LocalCheck alias) {
-        String own = alias.definition.token();
-        if (!own.isEmpty() || alias.source == LocalState.Source.FILE) {
-            return own;
+        String checkToken = alias.definition.token();
+        if (!checkToken.isEmpty() || alias.source == LocalState.Source.FILE) {
+            return checkToken;
         }
         String defaultToken = serviceToken.apply(alias.source);
         return defaultToken.isEmpty() ? ANONYMOUS_SECRET : defaultToken;
@@ -219,13 +219,13 @@ final class LocalTables {
     /**
      * Registers a listener for changes to the registrations, and returns an action that removes it.
      */
-    Runnable watch(Runnable changed) {
-        Runnable own = changed::run;
-        watchers.add(own);
-        return () -> watchers.remove(own);
+    Runnable watch(Runnable listener) {
+        Runnable watcher = listener::run;
+        watchers.add(watcher);
+        return () -> watchers.remove(watcher);
     }
 
-    void wakeWatchers() {
+    void notifyWatchers() {
         watchers.forEach(Runnable::run);
     }
 
@@ -237,11 +237,12 @@ final class LocalTables {
      * The check that is registered later gets the ID {@code ID@SERVICE}.
      */
     @GuardedBy("this")
-    private CheckDefinition distinct(CheckDefinition definition) {
-        String distinct = CheckIds.distinct(definition);
+    private CheckDefinition withUniqueId(CheckDefinition definition) {
+        String qualifiedId = CheckIds.qualifiedId(definition);
         LocalCheck other = checks.get(definition.id());
-        return checks.containsKey(distinct) || other != null && !other.isOf(definition.serviceId())
-                ? definition.withIdentity(distinct, definition.name(), definition.serviceId())
+        return checks.containsKey(qualifiedId)
+                        || other != null && !other.belongsTo(definition.serviceId())
+                ? definition.withIdentity(qualifiedId, definition.name(), definition.serviceId())
                 : definition;
     }
 
@@ -260,38 +261,38 @@ final class LocalTables {
             List<CheckDefinition> definitions,
             LocalState.Source source,
             boolean replace,
-            boolean keep) {
-        List<CheckDefinition> listed = definitions.stream().map(this::distinct).toList();
+            boolean isReload) {
+        List<CheckDefinition> embedded = definitions.stream().map(this::withUniqueId).toList();
         LocalService old = services.remove(definition.id());
         var entry = new LocalService(definition, source, node.datacenter());
         services.put(definition.id(), entry);
 
-        var swap = new ChangeSet(entry);
-        Set<String> wanted = new HashSet<>();
-        listed.forEach(check -> wanted.add(group(check.id())));
+        var changeSet = new ChangeSet(entry);
+        Set<String> embeddedIds = new HashSet<>();
+        embedded.forEach(check -> embeddedIds.add(group(check.id())));
         if (old != null) {
             for (String checkId : List.copyOf(old.checkIds)) {
                 LocalCheck check = entry(checkId);
-                boolean unwanted = replace || keep && check.listed && check.source == source;
-                if (unwanted
-                        && !wanted.contains(group(checkId))
+                boolean removable = replace || isReload && check.embedded && check.source == source;
+                if (removable
+                        && !embeddedIds.contains(group(checkId))
                         && !HealthCheck.isMaintenance(checkId)) {
-                    swap.removed().add(remove(check));
+                    changeSet.removed().add(remove(check));
                 } else {
                     entry.checkIds.add(checkId);
                     check.view = ServiceMapper.withService(check.view, entry.view);
                 }
             }
         }
-        for (CheckDefinition check : listed) {
-            putCheck(entry, check, source, true, keep, swap);
+        for (CheckDefinition check : embedded) {
+            putCheck(entry, check, source, true, isReload, changeSet);
         }
-        return swap;
+        return changeSet;
     }
 
     /** Adds or replaces a standalone check. Returns null if its service does not exist. */
     synchronized @Nullable ChangeSet putCheck(
-            CheckDefinition definition, LocalState.Source source, boolean keep) {
+            CheckDefinition definition, LocalState.Source source, boolean isReload) {
         LocalService service = null;
         if (!definition.serviceId().isEmpty()) {
             service = services.get(definition.serviceId());
@@ -299,9 +300,9 @@ final class LocalTables {
                 return null;
             }
         }
-        var swap = new ChangeSet(null);
-        putCheck(service, distinct(definition), source, false, keep, swap);
-        return swap;
+        var changeSet = new ChangeSet(null);
+        putCheck(service, withUniqueId(definition), source, false, isReload, changeSet);
+        return changeSet;
     }
 
     @GuardedBy("this")
@@ -309,25 +310,25 @@ final class LocalTables {
             @Nullable LocalService service,
             CheckDefinition definition,
             LocalState.Source source,
-            boolean listed,
-            boolean keep,
-            ChangeSet swap) {
+            boolean embedded,
+            boolean isReload,
+            ChangeSet changeSet) {
         LocalCheck old = checks.get(definition.id());
         if (old != null
                 && old.definition.equals(definition)
                 && old.source == source
-                && old.listed == listed) {
-            if (!keep) {
-                swap.again().add(old);
+                && old.embedded == embedded) {
+            if (!isReload) {
+                changeSet.again().add(old);
             }
             return;
         }
-        AgentService shown = service == null ? null : service.view;
-        HealthCheck view = ServiceMapper.healthCheck(definition, node.node(), shown);
-        var entry = new LocalCheck(definition, source, listed, view);
+        AgentService serviceView = service == null ? null : service.view;
+        HealthCheck view = ServiceMapper.healthCheck(definition, node.node(), serviceView);
+        var entry = new LocalCheck(definition, source, embedded, view);
         if (old != null) {
-            entry.continueAs(old);
-            swap.removed().add(remove(old));
+            entry.inheritState(old);
+            changeSet.removed().add(remove(old));
         }
         checks.put(definition.id(), entry);
         if (service == null) {
@@ -338,7 +339,7 @@ final class LocalTables {
         if (entry.isLocalAlias(node.node())) {
             aliases.add(entry);
         }
-        swap.created().add(entry);
+        changeSet.created().add(entry);
     }
 
     synchronized @Nullable ChangeSet removeService(String id) {
@@ -346,9 +347,9 @@ final class LocalTables {
         if (entry == null) {
             return null;
         }
-        ChangeSet swap = new ChangeSet(entry);
-        List.copyOf(entry.checkIds).forEach(check -> swap.removed().add(remove(entry(check))));
-        return swap;
+        ChangeSet changeSet = new ChangeSet(entry);
+        List.copyOf(entry.checkIds).forEach(check -> changeSet.removed().add(remove(entry(check))));
+        return changeSet;
     }
 
     synchronized @Nullable ChangeSet removeCheck(String id) {
@@ -356,9 +357,9 @@ final class LocalTables {
         if (entry == null) {
             return null;
         }
-        ChangeSet swap = new ChangeSet(null);
-        swap.removed().add(remove(entry));
-        return swap;
+        ChangeSet changeSet = new ChangeSet(null);
+        changeSet.removed().add(remove(entry));
+        return changeSet;
     }
 
     /** Removes a check from all tables. */
@@ -388,7 +389,7 @@ final class LocalTables {
     // Check state and anti-entropy
 
     /** Runs {@code access} under the lock to read or modify a check. It must not perform I/O. */
-    synchronized <T extends @Nullable Object> T with(Supplier<T> access) {
+    synchronized <T extends @Nullable Object> T withLock(Supplier<T> access) {
         return access.get();
     }
 
@@ -398,8 +399,8 @@ final class LocalTables {
         if (service == null) {
             return "";
         }
-        String own = service.definition.token();
-        return own.isEmpty() ? serviceToken.apply(service.source) : own;
+        String definedToken = service.definition.token();
+        return definedToken.isEmpty() ? serviceToken.apply(service.source) : definedToken;
     }
 
     /** Returns a new mutable set with the node's group and the groups of all services. */
@@ -409,19 +410,19 @@ final class LocalTables {
         return groups;
     }
 
-    synchronized boolean has(String group) {
+    synchronized boolean hasGroup(String group) {
         return group.equals(NODE) || services.containsKey(group);
     }
 
     /** Returns the state that the catalog should have for a group. */
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
-    synchronized SyncEntry wanted(String group) {
+    synchronized SyncEntry desiredState(String group) {
         LocalService service = services.get(group);
         Set<String> ids =
                 service != null ? service.checkIds : group.equals(NODE) ? nodeChecks : Set.of();
         return SyncEntry.of(
                 service == null ? null : ServiceMapper.nodeService(service.view),
-                ids.stream().map(id -> entry(id).registered()).toList());
+                ids.stream().map(id -> entry(id).catalogView()).toList());
     }
 
     /**
@@ -432,28 +433,29 @@ final class LocalTables {
      * @param acknowledged the last acknowledged state, or null if there is none since startup
      * @param remote the group's current state in the catalog
      */
-    synchronized void adopt(String group, @Nullable SyncEntry acknowledged, SyncEntry theirs) {
-        for (HealthCheck known : theirs.checks().values()) {
-            LocalCheck check = checks.get(known.checkId());
-            if (check != null && check.view.status().equals(known.status())) {
-                check.view = check.view.with(c -> c.since = known.since());
+    synchronized void mergeFromCatalog(
+            String group, @Nullable SyncEntry acknowledged, SyncEntry remote) {
+        for (HealthCheck remoteCheck : remote.checks().values()) {
+            LocalCheck check = checks.get(remoteCheck.checkId());
+            if (check != null && check.view.status().equals(remoteCheck.status())) {
+                check.view = check.view.with(c -> c.since = remoteCheck.since());
             }
         }
         LocalService service = services.get(group);
-        NodeService other = theirs.service();
+        NodeService remoteService = remote.service();
         if (service == null
-                || other == null
+                || remoteService == null
                 || !service.definition.enableTagOverride()
-                || service.view.tags().equals(other.tags())
-                || acknowledged != null && wanted(group).serviceNotIn(acknowledged) != null) {
+                || service.view.tags().equals(remoteService.tags())
+                || acknowledged != null && desiredState(group).serviceNotIn(acknowledged) != null) {
             return;
         }
-        service.view = service.view.withTags(other.tags());
+        service.view = service.view.withTags(remoteService.tags());
         service.hashed = null;
         for (String id : service.checkIds) {
             LocalCheck check = entry(id);
             check.view = ServiceMapper.withService(check.view, service.view);
         }
-        wakeWatchers();
+        notifyWatchers();
     }
 }

@@ -19,7 +19,7 @@ public record MaintenanceMode(LocalState local) {
      * Enables or disables node maintenance. An empty reason is replaced by Consul's default
      * message.
      */
-    public void ofNode(boolean enable, String reason) {
+    public void setForNode(boolean enable, String reason) {
         set(enable, HealthCheck.NODE_MAINTENANCE, "Node", reason, "");
     }
 
@@ -28,7 +28,7 @@ public record MaintenanceMode(LocalState local) {
      *
      * @throws ApiException NOT_FOUND if the service does not exist
      */
-    public void ofService(String serviceId, boolean enable, String reason) {
+    public void setForService(String serviceId, boolean enable, String reason) {
         String id =
                 local.service(serviceId)
                         .map(AgentService::id)
@@ -38,17 +38,20 @@ public record MaintenanceMode(LocalState local) {
         set(enable, HealthCheck.SERVICE_MAINTENANCE_PREFIX + id, "Service", reason, id);
     }
 
-    private void set(boolean enable, String checkId, String of, String reason, String serviceId) {
+    private void set(
+            boolean enable, String checkId, String targetType, String reason, String serviceId) {
         boolean enabled = local.hasCheck(checkId);
         if (enable && !enabled) {
             String notes =
-                    reason.isEmpty() ? NO_REASON.formatted(of.toLowerCase(Locale.ROOT)) : reason;
+                    reason.isEmpty()
+                            ? NO_REASON.formatted(targetType.toLowerCase(Locale.ROOT))
+                            : reason;
             CheckDefinition maintenance =
                     Json.of(
                             CheckDefinition.class,
                             json ->
                                     json.put("ID", checkId)
-                                            .put("Name", of + " Maintenance Mode")
+                                            .put("Name", targetType + " Maintenance Mode")
                                             .put("Notes", notes)
                                             .put("ServiceID", serviceId)
                                             .put("Status", HealthCheck.CRITICAL));

@@ -50,9 +50,9 @@ final class ServiceMapper {
         SortedMap<String, ServiceAddress> all = new TreeMap<>(service.taggedAddresses());
         if (IpAddresses.isIp(service.address())) {
             String family = IpAddresses.isV4(service.address()) ? "_ipv4" : "_ipv6";
-            var own = new ServiceAddress(service.address(), service.port());
-            all.putIfAbsent("lan" + family, own);
-            all.putIfAbsent("wan" + family, own);
+            var address = new ServiceAddress(service.address(), service.port());
+            all.putIfAbsent("lan" + family, address);
+            all.putIfAbsent("wan" + family, address);
         }
         return all;
     }
@@ -72,13 +72,13 @@ final class ServiceMapper {
                 s.locality(),
                 s.weights(),
                 s.enableTagOverride(),
-                orNothing(s.proxy()),
-                orNothing(s.connect()),
+                orEmptyObject(s.proxy()),
+                orEmptyObject(s.connect()),
                 0,
                 0);
     }
 
-    private static JsonNode orNothing(@Nullable JsonNode settings) {
+    private static JsonNode orEmptyObject(@Nullable JsonNode settings) {
         return settings == null ? Json.mapper().createObjectNode() : settings;
     }
 
@@ -89,7 +89,7 @@ final class ServiceMapper {
     /** Returns the API form of a check that has no result yet. */
     static HealthCheck healthCheck(
             CheckDefinition check, String node, @Nullable AgentService service) {
-        HealthCheck own =
+        HealthCheck initial =
                 HealthCheck.of(c -> {
                     c.node = node;
                     c.checkId = check.id();
@@ -97,13 +97,13 @@ final class ServiceMapper {
                     c.status = check.status().isEmpty() ? HealthCheck.CRITICAL : check.status();
                     c.notes = check.notes();
                     c.type = HealthCheck.isMaintenance(c.checkId) ? "maintenance" : check.type();
-                    c.interval = text(check.interval());
-                    c.timeout = text(check.timeout());
+                    c.interval = formatDuration(check.interval());
+                    c.timeout = formatDuration(check.timeout());
                 });
-        return service == null ? own : withService(own, service);
+        return service == null ? initial : withService(initial, service);
     }
 
-    private static String text(@Nullable Duration duration) {
+    private static String formatDuration(@Nullable Duration duration) {
         return duration == null ? "" : GoDuration.format(duration);
     }
 

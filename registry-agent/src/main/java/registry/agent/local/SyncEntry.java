@@ -14,7 +14,7 @@ import registry.api.NodeService;
  * checks. Raft indexes are set to 0 so that entries can be compared.
  */
 record SyncEntry(@Nullable NodeService service, SortedMap<String, HealthCheck> checks) {
-    static final SyncEntry NOTHING = of(null, List.of());
+    static final SyncEntry EMPTY = of(null, List.of());
 
     static SyncEntry of(@Nullable NodeService service, List<HealthCheck> checks) {
         var byId = new TreeMap<String, HealthCheck>(String.CASE_INSENSITIVE_ORDER);
@@ -40,10 +40,10 @@ record SyncEntry(@Nullable NodeService service, SortedMap<String, HealthCheck> c
     }
 
     /** Returns the union of both entries. On a conflict, {@code other} takes precedence. */
-    SyncEntry with(SyncEntry other) {
-        var both = new TreeMap<>(checks);
-        both.putAll(other.checks);
-        return new SyncEntry(other.service == null ? service : other.service, both);
+    SyncEntry merge(SyncEntry other) {
+        var merged = new TreeMap<>(checks);
+        merged.putAll(other.checks);
+        return new SyncEntry(other.service == null ? service : other.service, merged);
     }
 
     /** Returns the service, or null if there is none or {@code other} has an equal one. */

@@ -238,7 +238,7 @@ class CatalogSyncTest {
         var told = new AtomicReference<Map<String, String>>();
         servers.refuse("bad");
         LocalState state = open(files(service("good", "good")));
-        state.onRefusals(told::set);
+        state.onRejections(told::set);
         state.addService(service("bad", "Bad one"), false);
         // The thread that sends all changes may be the first that is refused.
         await().until(() -> Map.of("bad", "Invalid service address").equals(told.get()));

@@ -201,7 +201,7 @@ class LocalStateTest {
     @Test
     void otherChecksStayUnlessTheyAreToBeReplaced() {
         add(service("web", "web", Checks.ttl("a", TTL), Checks.ttl("b", TTL)));
-        maintenance.ofService("web", true, "why");
+        maintenance.setForService("web", true, "why");
         add(service("web", "web"));
         assertThat(state.checks()).containsOnlyKeys("a", "b", "_service_maintenance:web");
 
@@ -465,7 +465,7 @@ class LocalStateTest {
     void everythingOfTheApiIsThereAfterARestartWithItsState() throws Exception {
         add(service("web", "web", Checks.ttl("a", TTL), Checks.ttl("b", TTL)));
         state.addCheck(Checks.ttl("node", TTL));
-        maintenance.ofService("web", true, "why");
+        maintenance.setForService("web", true, "why");
         state.updateTtl("a", "passing", "fine");
         state.updateTtl("node", "warning", "hm");
         var services = state.services();
@@ -483,7 +483,7 @@ class LocalStateTest {
 
     @Test
     void aCheckThatNobodyRunsKeepsItsState() throws Exception {
-        local.store.adopt(
+        local.store.importDefinitions(
                 List.of(),
                 List.of(
                         Json.of(
@@ -497,8 +497,8 @@ class LocalStateTest {
     void maintenanceOfAFilesServiceOutlivesRestartAndReload() throws Exception {
         Definitions files = files(service("web", "web"));
         open(files);
-        maintenance.ofNode(true, "kernel");
-        maintenance.ofService("web", true, "disk");
+        maintenance.setForNode(true, "kernel");
+        maintenance.setForService("web", true, "disk");
         open(files);
         state.reload(files);
         assertThat(state.checks().values())

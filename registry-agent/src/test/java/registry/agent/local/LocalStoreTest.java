@@ -72,7 +72,8 @@ class LocalStoreTest {
     @Test
     void aNewDatabaseHasTheCopiedRows(@TempDir Path other) throws Exception {
         String id = store.nodeId("");
-        store.adopt(List.of(service("web"), service("gone")), List.of(check("alive", "web", 60)));
+        store.importDefinitions(
+                List.of(service("web"), service("gone")), List.of(check("alive", "web", 60)));
         LocalStore.Changes changes = store.changes();
         changes.deleteService("gone");
         store.sync(changes.submit());

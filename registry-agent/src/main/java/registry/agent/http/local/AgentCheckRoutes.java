@@ -124,7 +124,7 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
 
     private ApiResponse maintenance(ApiRequest request) {
         boolean enable = AgentRoutes.enable(request);
-        new MaintenanceMode(local).ofNode(enable, request.query().first("reason"));
+        new MaintenanceMode(local).setForNode(enable, request.query().first("reason"));
         return ApiResponse.empty(200);
     }
 }

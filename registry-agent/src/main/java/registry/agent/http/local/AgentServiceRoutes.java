@@ -172,7 +172,7 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
         boolean enable = AgentRoutes.enable(request);
         permissions.writeService(request, request.rest());
         new MaintenanceMode(local)
-                .ofService(request.rest(), enable, request.query().first("reason"));
+                .setForService(request.rest(), enable, request.query().first("reason"));
         return ApiResponse.empty(200);
     }
 
