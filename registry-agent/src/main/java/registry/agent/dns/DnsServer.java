@@ -17,6 +17,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -40,6 +42,8 @@ public final class DnsServer implements AutoCloseable {
     private static final int MAX_CONNECTIONS = 256;
 
     private static final int IDLE_TIMEOUT_MILLIS = 10_000;
+
+    private static final long ACCEPT_RETRY_DELAY_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final int BACKLOG = 128;
 
     private final AgentConfig config;
@@ -176,7 +180,8 @@ public final class DnsServer implements AutoCloseable {
             } catch (IOException e) {
                 if (!closed) {
                     log.warn("failed to accept DNS connection: error=\"{}\"", e.toString());
-                    Thread.onSpinWait();
+                    // The error persists while the process is out of file descriptors.
+                    LockSupport.parkNanos(ACCEPT_RETRY_DELAY_NANOS);
                 }
             }
         }

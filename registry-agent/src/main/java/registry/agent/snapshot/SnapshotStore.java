@@ -38,7 +38,9 @@ import registry.server.snapshot.SnapshotArchive;
  *     replaced by the configured path if there is one
  */
 public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
-    private static final Pattern NAME = Pattern.compile("consul-(\\d{1,19})\\.snap");
+    /** The name of a snapshot file. The number is limited so that it always fits in a long. */
+    private static final Pattern NAME = Pattern.compile("consul-([0-8]?\\d{1,18})\\.snap");
+
     private static final String PARTIAL_SUFFIX = ".partial";
 
     /**

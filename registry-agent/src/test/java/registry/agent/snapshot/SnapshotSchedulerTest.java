@@ -110,11 +110,13 @@ class SnapshotSchedulerTest {
     @Test
     void retainsConfiguredNumberOfSnapshots() throws Exception {
         Files.writeString(dir.resolve("consul-mine.snap"), "not ours");
+        Files.writeString(dir.resolve("consul-9999999999999999999.snap"), "not ours");
         save(scheduler(store(2, dir, "")), 4);
         assertThat(files())
                 .containsExactly(
                         name(START.plus(HOUR.multipliedBy(2))),
                         name(START.plus(HOUR.multipliedBy(3))),
+                        "consul-9999999999999999999.snap",
                         "consul-mine.snap");
     }
 

@@ -13,6 +13,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -154,12 +156,14 @@ public final class ConfigFile {
                         e.getMessage());
                 return null;
             }
-            String output =
-                    new String(check.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+            // Read on another thread, so that the timeout also applies while the output is open.
+            var reader = new FutureTask<>(check.getInputStream()::readAllBytes);
+            Thread.ofVirtual().name("haproxy-check").start(reader);
             if (!check.waitFor(VALIDATION_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
                 check.destroyForcibly();
                 return "haproxy -c timed out";
             }
+            String output = new String(reader.get(), StandardCharsets.UTF_8);
             List<String> lines = text.lines().toList();
             if (check.exitValue() == 0) {
                 messages("[WARNING]", output, candidate, lines)
@@ -179,6 +183,8 @@ public final class ConfigFile {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted");
+        } catch (ExecutionException e) {
+            throw new IOException("failed to read the output of haproxy -c", e.getCause());
         } finally {
             Files.deleteIfExists(candidate);
         }
