@@ -92,7 +92,10 @@ class ConsulStateTest {
                 List.of(ConsulFiles.archive("acl"), ConsulFiles.dataDir("acl", dir.resolve("c")))) {
             try (var test =
                     new TestServer(
-                            dir, new AclConfig(true, DefaultPolicy.DENY, "root", true, false))) {
+                            dir,
+                            AclConfig.enabledWith(DefaultPolicy.DENY)
+                                    .withInitialManagement("root")
+                                    .withTrustedMembers(true))) {
                 await().atMost(Duration.ofSeconds(60))
                         .ignoreExceptions()
                         .until(() -> !test.text("GET /v1/acl/tokens", "", "token=root").isEmpty());

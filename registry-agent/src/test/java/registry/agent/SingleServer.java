@@ -3,11 +3,8 @@ package registry.agent;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.SortedMap;
-import registry.api.AutopilotConfig;
-import registry.rpc.BodyLimits;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.Transport;
 import registry.server.Server;
@@ -29,24 +26,16 @@ public final class SingleServer implements AutoCloseable {
     public SingleServer(Path dir, String nodeId, AclConfig acl) throws IOException {
         store = NodeStore.open(dir);
         var config =
-                new ServerConfig(
+                ServerConfig.of(
                         dir,
-                        "dc1",
-                        "n1",
-                        nodeId,
-                        "10.0.0.1",
-                        8300,
-                        new ServerConfig.Options(
-                                1,
-                                1,
-                                64 << 20,
-                                Duration.ofSeconds(10),
-                                AutopilotConfig.DEFAULT,
-                                Duration.ofHours(72)),
-                        Duration.ofHours(72),
-                        acl,
-                        BodyLimits.DEFAULT,
-                        definition -> "");
+                        builder -> {
+                            builder.nodeName = "n1";
+                            builder.nodeId = nodeId;
+                            builder.address = "10.0.0.1";
+                            builder.options =
+                                    ServerConfig.Options.of(options -> options.raftMultiplier = 1);
+                            builder.acl = acl;
+                        });
         server =
                 new Server(
                         config,

@@ -219,7 +219,7 @@ class ExtremeValuesTest {
         json = new ExtremeJson(new Random(seed), this::validValues);
         lastIds.clear();
         lastSecret = "";
-        test = new TestServer(dataDir, new AclConfig(true, DefaultPolicy.DENY, "", false, false));
+        test = new TestServer(dataDir, AclConfig.enabledWith(DefaultPolicy.DENY));
         // The anonymous token exists once the leader has initialized ACLs.
         await().ignoreExceptions().until(() -> test.get("GET /v1/catalog/nodes", "").found());
         saveArchive();

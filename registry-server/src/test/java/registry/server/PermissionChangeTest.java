@@ -34,7 +34,10 @@ class PermissionChangeTest {
     void start() {
         test =
                 new TestServer(
-                        dataDir, new AclConfig(true, DefaultPolicy.DENY, "root", true, false));
+                        dataDir,
+                        AclConfig.enabledWith(DefaultPolicy.DENY)
+                                .withInitialManagement("root")
+                                .withTrustedMembers(true));
         await().ignoreExceptions()
                 .until(() ->
                         test.text("GET /v1/acl/token/self", "", "token=root").contains("root"));

@@ -493,7 +493,7 @@ class PermissionsTest {
 
     @Test
     void manyKeysNeedTheRightToListThemIfConfigured() {
-        var config = new AclConfig(true, DefaultPolicy.DENY, "", false, true);
+        var config = AclConfig.enabledWith(DefaultPolicy.DENY).withKeyListPolicy(true);
         try (var test = new TestServer(directory, config, PermissionsTest::resolve)) {
             TokenContext.as(ALL, () -> test.put("app/a", "1"));
             Case keys = reads("GET /v1/kv/", "app/", "app/a", List.of(), "keys");
@@ -509,7 +509,7 @@ class PermissionsTest {
 
     @Test
     void whileThePolicyOnlyWarnsAllIsDoneButTokensAndSnapshotsAreProtected() {
-        var config = new AclConfig(true, DefaultPolicy.WARN, "root", false, false);
+        var config = AclConfig.enabledWith(DefaultPolicy.WARN).withInitialManagement("root");
         try (var test = new TestServer(directory, config)) {
             await().ignoreExceptions()
                     .until(() ->

@@ -18,13 +18,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import registry.api.AutopilotConfig;
 import registry.api.KvWrite;
 import registry.api.Node;
 import registry.api.Session;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
-import registry.rpc.BodyLimits;
 import registry.rpc.RouteFlag;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
@@ -141,24 +139,19 @@ public final class TestServer implements AutoCloseable {
      */
     TestServer(Path dataDir, AclConfig acl, @Nullable TokenResolver tokens) {
         var config =
-                new ServerConfig(
+                ServerConfig.of(
                         dataDir,
-                        "dc1",
-                        "n1",
-                        "",
-                        "127.0.0.1",
-                        8300,
-                        new ServerConfig.Options(
-                                1,
-                                1,
-                                1 << 20,
-                                Duration.ofSeconds(10),
-                                AutopilotConfig.DEFAULT,
-                                Duration.ofHours(72)),
-                        RECONNECT_TIMEOUT,
-                        acl,
-                        BodyLimits.DEFAULT,
-                        definition -> definition.tcp() == null ? "" : "tcp");
+                        builder -> {
+                            builder.nodeName = "n1";
+                            builder.options =
+                                    ServerConfig.Options.of(options -> {
+                                        options.raftMultiplier = 1;
+                                        options.raftSnapshotBytes = 1 << 20;
+                                    });
+                            builder.reconnectTimeout = RECONNECT_TIMEOUT;
+                            builder.acl = acl;
+                            builder.typeOf = definition -> definition.tcp() == null ? "" : "tcp";
+                        });
         var made = new LocalConsensus[1];
         var into = LocalConsensus.into(made);
         Consumer<String> halt =

@@ -54,19 +54,21 @@ public record AgentConfig(
         @Nullable SnapshotAgentConfig snapshotAgent,
         Definitions definitions) {
     public ServerConfig ofServer(Path dataDir, String nodeId, boolean trustsMembers) {
-        AclConfig own = acl.server.trusting(trustsMembers);
-        return new ServerConfig(
+        AclConfig own = acl.server.withTrustedMembers(trustsMembers);
+        return ServerConfig.of(
                 dataDir,
-                node.datacenter,
-                node.name,
-                nodeId,
-                addresses.advertise,
-                ports.server,
-                server,
-                gossip.reconnectTimeout,
-                wan.primary.isEmpty() ? own : own.withoutManagement(),
-                http.limits.requests().bodies(),
-                CheckKind::typeOf);
+                builder -> {
+                    builder.datacenter = node.datacenter;
+                    builder.nodeName = node.name;
+                    builder.nodeId = nodeId;
+                    builder.address = addresses.advertise;
+                    builder.rpcPort = ports.server;
+                    builder.options = server;
+                    builder.reconnectTimeout = gossip.reconnectTimeout;
+                    builder.acl = wan.primary.isEmpty() ? own : own.withInitialManagement("");
+                    builder.limits = http.limits.requests().bodies();
+                    builder.typeOf = CheckKind::typeOf;
+                });
     }
 
     /** This node as it registers itself; indexes 0. */

@@ -103,23 +103,25 @@ record ConfigBinder(
 
     private ServerConfig.Options server(boolean server) {
         Settings autopilot = settings.section("autopilot");
-        return new ServerConfig.Options(
-                bootstrapExpect(server),
-                settings.section("performance").whole("raft_multiplier"),
-                settings.size("raft_snapshot_bytes"),
-                settings.duration("session_ttl_min"),
-                new AutopilotConfig(
-                        autopilot.flag("cleanup_dead_servers"),
-                        autopilot.duration("last_contact_threshold"),
-                        autopilot.whole("max_trailing_logs"),
-                        autopilot.whole("min_quorum"),
-                        autopilot.duration("server_stabilization_time"),
-                        autopilot.text("redundancy_zone_tag"),
-                        autopilot.flag("disable_upgrade_migration"),
-                        autopilot.text("upgrade_version_tag"),
-                        0,
-                        0),
-                autopilot.duration("dead_server_delay"));
+        return ServerConfig.Options.of(options -> {
+            options.bootstrapExpect = bootstrapExpect(server);
+            options.raftMultiplier = settings.section("performance").whole("raft_multiplier");
+            options.raftSnapshotBytes = settings.size("raft_snapshot_bytes");
+            options.sessionTtlMin = settings.duration("session_ttl_min");
+            options.autopilot =
+                    new AutopilotConfig(
+                            autopilot.flag("cleanup_dead_servers"),
+                            autopilot.duration("last_contact_threshold"),
+                            autopilot.whole("max_trailing_logs"),
+                            autopilot.whole("min_quorum"),
+                            autopilot.duration("server_stabilization_time"),
+                            autopilot.text("redundancy_zone_tag"),
+                            autopilot.flag("disable_upgrade_migration"),
+                            autopilot.text("upgrade_version_tag"),
+                            0,
+                            0);
+            options.deadServerDelay = autopilot.duration("dead_server_delay");
+        });
     }
 
     private AgentConfig.Gossip gossip(AddressBinder addresses) {

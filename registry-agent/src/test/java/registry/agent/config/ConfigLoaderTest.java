@@ -26,6 +26,7 @@ import registry.common.tls.TlsFiles;
 import registry.rpc.acl.DefaultPolicy;
 import registry.rpc.transport.TransportTls;
 import registry.server.config.AclConfig;
+import registry.server.config.ServerConfig;
 
 class ConfigLoaderTest {
     @TempDir private Path directory;
@@ -867,7 +868,7 @@ class ConfigLoaderTest {
     void accessControlMeansTheSameUnderAllItsNames(String file) throws ConfigException {
         var acl = sources.file("f.json", file.replace('\'', '"')).config().acl();
         assertThat(acl.server())
-                .isEqualTo(new AclConfig(true, DefaultPolicy.DENY, "m", false, false));
+                .isEqualTo(AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement("m"));
         assertThat(acl.tokens()).containsEntry(AgentTokenType.AGENT, "a");
     }
 
@@ -1045,5 +1046,11 @@ class ConfigLoaderTest {
 
         sources.file("c.json", "{\"cert_file\": \"/cert\", \"key_file\": \"/key\"}");
         assertThat(sources.load().errors()).isEmpty();
+    }
+
+    @Test
+    void serverBuilderHasTheSameDefaultsAsTheSettings() {
+        assertThat(TestConfigs.load("{}", true).server())
+                .isEqualTo(ServerConfig.Options.of(_ -> {}));
     }
 }

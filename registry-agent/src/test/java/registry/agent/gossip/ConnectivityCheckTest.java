@@ -12,6 +12,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import registry.agent.config.TestConfigs;
 import registry.rpc.membership.MembershipView.ProbeResult;
 
 @Execution(ExecutionMode.CONCURRENT)
@@ -43,18 +44,7 @@ class ConnectivityCheckTest {
         int port = freePort();
         GossipConfig reachable = TestNode.config(node("n2", freePort(), port));
         var advertisesOtherAddress =
-                new GossipConfig(
-                        reachable.nodeId(),
-                        reachable.nodeName(),
-                        reachable.server(),
-                        reachable.bindAddress(),
-                        InetAddress.ofLiteral("127.0.0.3"),
-                        reachable.port(),
-                        reachable.rpcPort(),
-                        reachable.tags(),
-                        reachable.options(),
-                        null,
-                        reachable.keyring());
+                TestConfigs.with(reachable, "advertiseAddress", InetAddress.ofLiteral("127.0.0.3"));
         try (var n1 = start(node("n1", port));
                 var n2 = start(advertisesOtherAddress)) {
             awaitAll(List.of(n1, n2), 2);

@@ -19,6 +19,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
+import registry.agent.config.TestConfigs;
 import registry.api.Member;
 import registry.rpc.encryption.Keyring;
 
@@ -35,6 +36,7 @@ record TestNode(
         @Nullable Path memberFile,
         Keyring keyring) {
     static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
+    private static final AgentConfig DEFAULTS = TestConfigs.load("{}", true);
     private static final Set<Integer> ALLOCATED_PORTS = ConcurrentHashMap.newKeySet();
 
     static TestNode node(String name, int port, int... seeds) {
@@ -84,25 +86,15 @@ record TestNode(
     }
 
     static GossipConfig config(TestNode node, String datacenter, InetAddress bindAddress) {
-        return new GossipConfig(
-                node.id,
-                node.name,
-                true,
-                bindAddress,
-                LOOPBACK,
-                node.port,
-                8300,
-                new TreeMap<>(Map.of("role", "consul", "dc", datacenter)),
-                new AgentConfig.Gossip(
-                        List.of(),
-                        node.seeds,
-                        Duration.ofSeconds(30),
-                        0,
-                        false,
-                        node.reconnectTimeout,
-                        new Keyring.Config("", false, false, false, false, List.of())),
-                node.memberFile,
-                node.keyring);
+        AgentConfig.Gossip options = TestConfigs.with(DEFAULTS.gossip(), "retryJoin", node.seeds);
+        options = TestConfigs.with(options, "reconnectTimeout", node.reconnectTimeout);
+        var tags = new TreeMap<>(Map.of("role", "consul", "dc", datacenter));
+        GossipConfig config =
+                GossipConfig.of(DEFAULTS, node.id, tags, node.memberFile, node.keyring);
+        config = TestConfigs.with(config, "nodeName", node.name);
+        config = TestConfigs.with(config, "bindAddress", bindAddress);
+        config = TestConfigs.with(config, "port", node.port);
+        return TestConfigs.with(config, "options", options);
     }
 
     /**

@@ -29,7 +29,11 @@ class HostExemptionTest {
         String settings = "{\"acl\": {\"enabled\": true, \"tokens\": {\"default\": \"root\"}}}";
         try (var single =
                         new SingleServer(
-                                dir, NODE_ID, new AclConfig(true, policy, "root", true, false));
+                                dir,
+                                NODE_ID,
+                                AclConfig.enabledWith(policy)
+                                        .withInitialManagement("root")
+                                        .withTrustedMembers(true));
                 var api = new TestApi(TestApi.config(settings), single.server)) {
             api.http.start();
             await().until(() -> api.send("GET", "/v1/acl/tokens").status() == 200);

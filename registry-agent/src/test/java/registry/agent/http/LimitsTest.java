@@ -13,6 +13,7 @@ import java.util.List;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import registry.agent.config.TestConfigs;
 import registry.api.ApiException;
 
 /** What is too much, too deep, too slow or from the wrong place is refused with a reason. */
@@ -307,7 +308,7 @@ class LimitsTest {
     @Test
     void aTakenPortIsNamed() throws IOException {
         var config =
-                TestApi.with(
+                TestConfigs.with(
                         TestApi.config("{}"),
                         "ports",
                         new registry.agent.config.AgentConfig.Ports(

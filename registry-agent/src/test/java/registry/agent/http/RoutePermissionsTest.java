@@ -36,6 +36,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.SingleServer;
 import registry.agent.config.AgentConfig;
+import registry.agent.config.TestConfigs;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
@@ -232,7 +233,10 @@ class RoutePermissionsTest {
 
     @BeforeEach
     void open() throws IOException {
-        var acl = new AclConfig(true, DefaultPolicy.DENY, "root", true, false);
+        var acl =
+                AclConfig.enabledWith(DefaultPolicy.DENY)
+                        .withInitialManagement("root")
+                        .withTrustedMembers(true);
         single = new SingleServer(dir, NONE, acl);
         server = single.server;
         String settings =
@@ -565,8 +569,8 @@ class RoutePermissionsTest {
     @Test
     void aClientAgentNeedsItsServersOnlyOnceToKnowThatTokensCount() throws IOException {
         AgentConfig ofServer = TestApi.config("{}");
-        var node = TestApi.with(ofServer.node(), "server", false);
-        AgentConfig config = TestApi.with(ofServer, "node", node);
+        var node = TestConfigs.with(ofServer.node(), "server", false);
+        AgentConfig config = TestConfigs.with(ofServer, "node", node);
         try (var client = new TestApi(config, servers)) {
             client.http.start();
             await().untilAsserted(() ->

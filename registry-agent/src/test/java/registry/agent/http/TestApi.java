@@ -4,11 +4,9 @@ import java.io.Closeable;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.lang.reflect.RecordComponent;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Random;
@@ -18,9 +16,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import registry.agent.check.SystemTimers;
 import registry.agent.config.AgentConfig;
-import registry.agent.config.ConfigException;
-import registry.agent.config.ConfigLoader;
-import registry.agent.config.ConfigSources;
+import registry.agent.config.TestConfigs;
 import registry.agent.http.local.AgentControl;
 import registry.agent.local.LocalState;
 import registry.agent.local.LocalStore;
@@ -28,7 +24,6 @@ import registry.agent.metrics.Metrics;
 import registry.agent.metrics.ProcessMetrics;
 import registry.agent.token.AgentTokens;
 import registry.api.Node;
-import registry.api.json.Json;
 import registry.rpc.ServerClient;
 import registry.server.storage.NodeStore;
 
@@ -98,55 +93,10 @@ final class TestApi implements AutoCloseable {
     }
 
     private static AgentConfig config(String settings, boolean isServer) {
-        var flags = Json.mapper().createObjectNode();
-        flags.put("server", isServer)
-                .put("bootstrap_expect", isServer ? 1 : 0)
-                .put("data_dir", "/nonexistent/registry-test")
-                .put("bind_addr", "127.0.0.1")
-                .put("node_name", "n1");
-        try {
-            AgentConfig config =
-                    ConfigLoader.load(
-                                    new ConfigSources(
-                                            false, List.of(), "", List.of(settings), flags))
-                            .config();
-            var ports = config.ports();
-            return with(
-                    config,
-                    "ports",
-                    new AgentConfig.Ports(
-                            ports.dns(),
-                            0,
-                            Math.min(ports.https(), 0),
-                            ports.serfLan(),
-                            ports.serfWan(),
-                            ports.server()));
-        } catch (ConfigException e) {
-            throw new IllegalArgumentException(e);
-        }
-    }
-
-    /** A copy of a record with one component changed. */
-    static <T extends Record> T with(T record, String name, Object value) {
-        RecordComponent[] components = record.getClass().getRecordComponents();
-        try {
-            var values = new Object[components.length];
-            for (int at = 0; at < values.length; at++) {
-                var accessor = components[at].getAccessor();
-                accessor.setAccessible(true);
-                values[at] =
-                        components[at].getName().equals(name) ? value : accessor.invoke(record);
-            }
-            @SuppressWarnings("unchecked")
-            var type = (Class<T>) record.getClass();
-            var types =
-                    Arrays.stream(components)
-                            .map(RecordComponent::getType)
-                            .toArray(Class<?>[]::new);
-            return type.getDeclaredConstructor(types).newInstance(values);
-        } catch (ReflectiveOperationException e) {
-            throw new IllegalStateException(e);
-        }
+        AgentConfig config = TestConfigs.load(settings, isServer);
+        AgentConfig.Ports ports = TestConfigs.with(config.ports(), "http", 0);
+        ports = TestConfigs.with(ports, "https", Math.min(ports.https(), 0));
+        return TestConfigs.with(config, "ports", ports);
     }
 
     Wire wire() throws IOException {

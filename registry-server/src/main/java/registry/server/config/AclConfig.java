@@ -3,11 +3,11 @@ package registry.server.config;
 import registry.rpc.acl.DefaultPolicy;
 
 /**
- * Access control of a server.
+ * The ACL configuration of a server.
  *
- * @param initialManagement secret of a token that may do everything, any text; empty for none
- * @param trustsMembers whether gossip members are who they say, so that each may act for its node
- * @param keyListPolicy whether a read of all keys below a prefix needs key:list
+ * @param initialManagement the secret of the initial management token, or "" for none
+ * @param trustsMembers whether gossip authenticates members, so that each may act for its own node
+ * @param keyListPolicy whether reading all keys under a prefix requires {@code key:list}
  */
 public record AclConfig(
         boolean enabled,
@@ -17,13 +17,20 @@ public record AclConfig(
         boolean keyListPolicy) {
     public static final AclConfig OFF = new AclConfig(false, DefaultPolicy.ALLOW, "", false, false);
 
-    /** The same without a token that may do everything: another datacenter has it. */
-    public AclConfig withoutManagement() {
-        return new AclConfig(enabled, defaultPolicy, "", trustsMembers, keyListPolicy);
+    /** Returns a configuration with ACLs enabled and all other options off. */
+    public static AclConfig enabledWith(DefaultPolicy defaultPolicy) {
+        return new AclConfig(true, defaultPolicy, "", false, false);
     }
 
-    /** The same for members that are who they say, or not. */
-    public AclConfig trusting(boolean members) {
-        return new AclConfig(enabled, defaultPolicy, initialManagement, members, keyListPolicy);
+    public AclConfig withInitialManagement(String secret) {
+        return new AclConfig(enabled, defaultPolicy, secret, trustsMembers, keyListPolicy);
+    }
+
+    public AclConfig withTrustedMembers(boolean trusted) {
+        return new AclConfig(enabled, defaultPolicy, initialManagement, trusted, keyListPolicy);
+    }
+
+    public AclConfig withKeyListPolicy(boolean required) {
+        return new AclConfig(enabled, defaultPolicy, initialManagement, trustsMembers, required);
     }
 }

@@ -1,20 +1,21 @@
 package registry.server.config;
 
-import registry.rpc.BodyLimits;
-
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import registry.api.AutopilotConfig;
 import registry.api.HealthCheckDefinition;
+import registry.rpc.BodyLimits;
 
 /**
- * Configuration of a server.
+ * The configuration of a server. Create it with {@link #of}, so that adding a component does not
+ * affect existing callers.
  *
- * @param dataDir the node's data directory; its RocksDB is shared with the agent
- * @param address advertised address, with {@code rpcPort} the server's RPC address
- * @param reconnectTimeout how long a failed node stays in the catalogue
- * @param typeOf tells the type of a check that is registered without one, by its definition
+ * @param dataDir the node's data directory; the server shares its RocksDB database with the agent
+ * @param address the advertised IP address; together with {@code rpcPort}, the RPC address
+ * @param reconnectTimeout how long a failed node stays in the catalog
+ * @param typeOf derives the type of a check that is registered without one
  */
 public record ServerConfig(
         Path dataDir,
@@ -28,15 +29,49 @@ public record ServerConfig(
         AclConfig acl,
         BodyLimits limits,
         Function<HealthCheckDefinition, String> typeOf) {
+    /** Returns the defaults with the given changes. The defaults describe a single local server. */
+    public static ServerConfig of(Path dataDir, Consumer<Builder> changes) {
+        var builder = new Builder();
+        changes.accept(builder);
+        return new ServerConfig(
+                dataDir,
+                builder.datacenter,
+                builder.nodeName,
+                builder.nodeId,
+                builder.address,
+                builder.rpcPort,
+                builder.options,
+                builder.reconnectTimeout,
+                builder.acl,
+                builder.limits,
+                builder.typeOf);
+    }
+
+    /** The components of a {@link ServerConfig}, with their defaults. */
+    public static final class Builder {
+        public String datacenter = "dc1";
+        public String nodeName = "";
+        public String nodeId = "";
+        public String address = "127.0.0.1";
+        public int rpcPort = 8300;
+        public Options options = Options.of(_ -> {});
+        public Duration reconnectTimeout = Duration.ofHours(72);
+        public AclConfig acl = AclConfig.OFF;
+        public BodyLimits limits = BodyLimits.DEFAULT;
+        public Function<HealthCheckDefinition, String> typeOf = _ -> "";
+
+        private Builder() {}
+    }
+
     /**
-     * The keys of configuration files that only a server uses.
+     * The settings that only a server uses.
      *
-     * @param bootstrapExpect number of servers that must be known before the first election; a
-     *     single server elects itself
-     * @param raftSnapshotBytes log bytes after which a snapshot is taken
+     * @param bootstrapExpect the number of servers to wait for before the first election
+     * @param raftMultiplier scales the election and heartbeat timeouts
+     * @param raftSnapshotBytes the log size that triggers a snapshot
      * @param sessionTtlMin the shortest TTL that a session may have
-     * @param autopilot its configuration until one is written
-     * @param deadServerDelay how long a voter must be dead before autopilot removes it
+     * @param autopilot the Autopilot configuration until an operator writes one
+     * @param deadServerDelay how long a voter must be dead before Autopilot removes it
      */
     public record Options(
             int bootstrapExpect,
@@ -44,5 +79,30 @@ public record ServerConfig(
             long raftSnapshotBytes,
             Duration sessionTtlMin,
             AutopilotConfig autopilot,
-            Duration deadServerDelay) {}
+            Duration deadServerDelay) {
+        /** Returns the defaults with the given changes. */
+        public static Options of(Consumer<Builder> changes) {
+            var builder = new Builder();
+            changes.accept(builder);
+            return new Options(
+                    builder.bootstrapExpect,
+                    builder.raftMultiplier,
+                    builder.raftSnapshotBytes,
+                    builder.sessionTtlMin,
+                    builder.autopilot,
+                    builder.deadServerDelay);
+        }
+
+        /** The components of {@link Options}, with the agent's defaults for a single server. */
+        public static final class Builder {
+            public int bootstrapExpect = 1;
+            public int raftMultiplier = 5;
+            public long raftSnapshotBytes = 64 << 20;
+            public Duration sessionTtlMin = Duration.ofSeconds(10);
+            public AutopilotConfig autopilot = AutopilotConfig.DEFAULT;
+            public Duration deadServerDelay = Duration.ofHours(72);
+
+            private Builder() {}
+        }
+    }
 }

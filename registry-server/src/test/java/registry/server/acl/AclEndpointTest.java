@@ -49,7 +49,12 @@ final class AclEndpointTest {
 
     @BeforeEach
     void start() {
-        test = new TestServer(dataDir, new AclConfig(true, DefaultPolicy.DENY, ROOT, true, false));
+        test =
+                new TestServer(
+                        dataDir,
+                        AclConfig.enabledWith(DefaultPolicy.DENY)
+                                .withInitialManagement(ROOT)
+                                .withTrustedMembers(true));
         await().ignoreExceptions()
                 .until(() ->
                         test.text("GET /v1/acl/token/self", "", "token=root").contains("root"));

@@ -82,7 +82,10 @@ final class AclReplicatorTest {
 
     /** With the tokens that always exist. */
     private static TestServer server(Path dataDir, String management) {
-        var config = new AclConfig(true, DefaultPolicy.DENY, management, true, false);
+        var config =
+                AclConfig.enabledWith(DefaultPolicy.DENY)
+                        .withInitialManagement(management)
+                        .withTrustedMembers(true);
         var server = new TestServer(dataDir, config);
         await().ignoreExceptions()
                 .until(() ->

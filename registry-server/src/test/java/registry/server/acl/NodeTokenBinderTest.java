@@ -43,7 +43,10 @@ class NodeTokenBinderTest {
     void firstContact() {
         test =
                 new TestServer(
-                        dataDir, new AclConfig(true, DefaultPolicy.DENY, "root", true, false));
+                        dataDir,
+                        AclConfig.enabledWith(DefaultPolicy.DENY)
+                                .withInitialManagement("root")
+                                .withTrustedMembers(true));
         announce("web", WEB, "first");
         awaitBound("web", "first");
     }

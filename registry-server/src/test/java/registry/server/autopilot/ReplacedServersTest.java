@@ -93,19 +93,9 @@ class ReplacedServersTest {
                 members.add(member(server, failed ? State.FAILED : State.ALIVE));
             }
         }
-        AutopilotConfig d = AutopilotConfig.DEFAULT;
         var config =
-                new AutopilotConfig(
-                        true,
-                        d.lastContactThreshold(),
-                        250,
-                        0,
-                        Duration.ofSeconds(stabilization),
-                        "",
-                        false,
-                        "",
-                        0,
-                        0);
+                AutopilotConfig.DEFAULT.withServerStabilizationTime(
+                        Duration.ofSeconds(stabilization));
         return new VoterChangePlanner(
                         leader,
                         voters,

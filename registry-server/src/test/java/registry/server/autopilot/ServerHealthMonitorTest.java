@@ -45,17 +45,9 @@ class ServerHealthMonitorTest {
     }
 
     private static AutopilotConfig config(boolean cleanup, long minQuorum) {
-        return new AutopilotConfig(
-                cleanup,
-                Duration.ofMillis(200),
-                250,
-                minQuorum,
-                Duration.ZERO,
-                "",
-                false,
-                "",
-                0,
-                0);
+        return AutopilotConfig.DEFAULT
+                .withCleanup(cleanup, minQuorum)
+                .withServerStabilizationTime(Duration.ZERO);
     }
 
     @Test

@@ -90,17 +90,9 @@ class VoterChangePlannerTest {
 
         Group autopilot(boolean cleanup, long minQuorum, Duration stabilization) {
             autopilot =
-                    new AutopilotConfig(
-                            cleanup,
-                            Duration.ofMillis(200),
-                            250,
-                            minQuorum,
-                            stabilization,
-                            "",
-                            false,
-                            "",
-                            0,
-                            0);
+                    AutopilotConfig.DEFAULT
+                            .withCleanup(cleanup, minQuorum)
+                            .withServerStabilizationTime(stabilization);
             return this;
         }
 

@@ -39,7 +39,10 @@ class RetriedWritesTest {
     void start() {
         test =
                 new TestServer(
-                        dataDir, new AclConfig(true, DefaultPolicy.DENY, "root", true, false));
+                        dataDir,
+                        AclConfig.enabledWith(DefaultPolicy.DENY)
+                                .withInitialManagement("root")
+                                .withTrustedMembers(true));
         await().ignoreExceptions()
                 .until(() ->
                         asRoot(() ->

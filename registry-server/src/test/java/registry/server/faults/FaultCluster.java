@@ -18,9 +18,7 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.AutopilotConfig;
 import registry.api.KvWrite;
-import registry.rpc.BodyLimits;
 import registry.rpc.membership.MembershipView.State;
-import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
 import registry.server.faults.FaultyNetwork.Weather;
 
@@ -29,8 +27,7 @@ final class FaultCluster implements AutoCloseable {
     private static final int RAFT_MULTIPLIER = 1;
 
     private static final AutopilotConfig VOTES_AT_ONCE =
-            new AutopilotConfig(
-                    true, Duration.ofMillis(200), 250, 0, Duration.ZERO, "", false, "", 0, 0);
+            AutopilotConfig.DEFAULT.withServerStabilizationTime(Duration.ZERO);
 
     private static final long SNAPSHOT_BYTES = 24 << 10;
 
@@ -99,24 +96,20 @@ final class FaultCluster implements AutoCloseable {
         }
 
         private ServerConfig config() {
-            return new ServerConfig(
+            return ServerConfig.of(
                     dir,
-                    "dc1",
-                    name,
-                    "id-" + name,
-                    "127.0.0.1",
-                    network.advertisedPort(name),
-                    new ServerConfig.Options(
-                            nodes.size(),
-                            RAFT_MULTIPLIER,
-                            SNAPSHOT_BYTES,
-                            Duration.ofSeconds(10),
-                            VOTES_AT_ONCE,
-                            Duration.ofHours(72)),
-                    Duration.ofHours(72),
-                    AclConfig.OFF,
-                    BodyLimits.DEFAULT,
-                    definition -> "");
+                    builder -> {
+                        builder.nodeName = name;
+                        builder.nodeId = "id-" + name;
+                        builder.rpcPort = network.advertisedPort(name);
+                        builder.options =
+                                ServerConfig.Options.of(options -> {
+                                    options.bootstrapExpect = nodes.size();
+                                    options.raftMultiplier = RAFT_MULTIPLIER;
+                                    options.raftSnapshotBytes = SNAPSHOT_BYTES;
+                                    options.autopilot = VOTES_AT_ONCE;
+                                });
+                    });
         }
 
         /** Dies at this moment; on its disk is what a crash or a power cut leaves. */

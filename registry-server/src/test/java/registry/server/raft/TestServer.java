@@ -7,9 +7,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import registry.api.AutopilotConfig;
-import registry.rpc.BodyLimits;
-import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
 import registry.server.storage.NodeStore;
 
@@ -60,24 +57,17 @@ final class TestServer implements AutoCloseable {
     }
 
     static ServerConfig config(Path dir, long snapshotBytes, int raftMultiplier) {
-        return new ServerConfig(
+        return ServerConfig.of(
                 dir,
-                "dc1",
-                "agent-one",
-                "7f1bb9cb-5cd8-4e46-a2e9-3b5a1cbb3a55",
-                "127.0.0.1",
-                8300,
-                new ServerConfig.Options(
-                        1,
-                        raftMultiplier,
-                        snapshotBytes,
-                        Duration.ofSeconds(10),
-                        AutopilotConfig.DEFAULT,
-                        Duration.ofHours(72)),
-                Duration.ofHours(72),
-                AclConfig.OFF,
-                BodyLimits.DEFAULT,
-                definition -> "");
+                builder -> {
+                    builder.nodeName = "agent-one";
+                    builder.nodeId = "7f1bb9cb-5cd8-4e46-a2e9-3b5a1cbb3a55";
+                    builder.options =
+                            ServerConfig.Options.of(options -> {
+                                options.raftMultiplier = raftMultiplier;
+                                options.raftSnapshotBytes = snapshotBytes;
+                            });
+                });
     }
 
     @Override

@@ -340,7 +340,10 @@ class LeaderForwarderTest {
         var strict =
                 own(
                         new TestServer(
-                                dir, new AclConfig(true, DefaultPolicy.DENY, "root", true, false)));
+                                dir,
+                                AclConfig.enabledWith(DefaultPolicy.DENY)
+                                        .withInitialManagement("root")
+                                        .withTrustedMembers(true)));
         var transport = own(new Transport(() -> "", null));
         follower.leader = serve(strict.server, transport, "n3");
         RpcTarget server = overLink();

@@ -65,7 +65,7 @@ class RequestLimitsTest {
     private final TestServer test =
             new TestServer(
                     Path.of("unused"),
-                    new AclConfig(true, DefaultPolicy.ALLOW, "root", false, false));
+                    AclConfig.enabledWith(DefaultPolicy.ALLOW).withInitialManagement("root"));
     private final Transport serverTransport = new Transport(() -> "", null);
     private final Transport peerTransport = new Transport(() -> "", null);
     private final LeaderForwarder rpc =

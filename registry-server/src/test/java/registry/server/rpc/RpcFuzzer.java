@@ -44,8 +44,7 @@ public final class RpcFuzzer {
             """;
 
     private static final TestServer TEST =
-            new TestServer(
-                    Path.of("unused"), new AclConfig(true, DefaultPolicy.ALLOW, "", false, false));
+            new TestServer(Path.of("unused"), AclConfig.enabledWith(DefaultPolicy.ALLOW));
     private static byte[] initialState;
 
     private RpcFuzzer() {}

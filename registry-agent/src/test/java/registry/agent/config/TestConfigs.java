@@ -1,0 +1,57 @@
+package registry.agent.config;
+
+import java.lang.reflect.RecordComponent;
+import java.util.Arrays;
+import java.util.List;
+import registry.api.json.Json;
+
+/**
+ * Builds the agent's configuration records for tests. Tests start from loaded defaults and change
+ * components by name, so a new setting does not affect them.
+ */
+public final class TestConfigs {
+    private TestConfigs() {}
+
+    /** Loads the configuration of the agent {@code n1} from the given JSON settings. */
+    public static AgentConfig load(String settings, boolean isServer) {
+        var flags = Json.mapper().createObjectNode();
+        flags.put("server", isServer)
+                .put("bootstrap_expect", isServer ? 1 : 0)
+                .put("data_dir", "/nonexistent/registry-test")
+                .put("bind_addr", "127.0.0.1")
+                .put("node_name", "n1");
+        try {
+            return ConfigLoader.load(
+                            new ConfigSources(false, List.of(), "", List.of(settings), flags))
+                    .config();
+        } catch (ConfigException e) {
+            throw new IllegalArgumentException(e);
+        }
+    }
+
+    /** Returns a copy of a record with one component replaced. */
+    public static <T extends Record> T with(T record, String name, Object value) {
+        RecordComponent[] components = record.getClass().getRecordComponents();
+        if (Arrays.stream(components).noneMatch(component -> component.getName().equals(name))) {
+            throw new IllegalArgumentException(record.getClass() + " has no component " + name);
+        }
+        try {
+            var values = new Object[components.length];
+            for (int at = 0; at < values.length; at++) {
+                var accessor = components[at].getAccessor();
+                accessor.setAccessible(true);
+                values[at] =
+                        components[at].getName().equals(name) ? value : accessor.invoke(record);
+            }
+            @SuppressWarnings("unchecked")
+            var type = (Class<T>) record.getClass();
+            var types =
+                    Arrays.stream(components)
+                            .map(RecordComponent::getType)
+                            .toArray(Class<?>[]::new);
+            return type.getDeclaredConstructor(types).newInstance(values);
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+}
