@@ -2,6 +2,7 @@ package registry.agent.metrics;
 
 import com.codahale.metrics.Reservoir;
 import com.codahale.metrics.SlidingTimeWindowArrayReservoir;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -58,7 +59,11 @@ public final class Series {
      */
     private static final class ForwardClock extends com.codahale.metrics.Clock {
         private final Clock wallClock;
+
+        @GuardedBy("this")
         private long previousMillis;
+
+        @GuardedBy("this")
         private long elapsedMillis;
 
         ForwardClock(Clock wallClock) {
@@ -78,10 +83,20 @@ public final class Series {
 
     private final Clock clock;
     private final @Nullable Reservoir recentValues;
+
+    @GuardedBy("this")
     private Window current = Window.empty(0);
+
+    @GuardedBy("this")
     private Window previous = Window.empty(-1);
+
+    @GuardedBy("this")
     private long totalCount;
+
+    @GuardedBy("this")
     private double totalSum;
+
+    @GuardedBy("this")
     private long lastMillis;
 
     Series(Clock clock, boolean keepsQuantiles) {
