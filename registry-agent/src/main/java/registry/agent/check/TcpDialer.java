@@ -179,9 +179,10 @@ final class TcpDialer {
                         .toArray(InetAddress[]::new);
         if (allowed.length == 0) {
             throw new IOException(
-                    "dial %s: %s is a link-local address or a cloud metadata address; set "
-                            + "enable_link_local_checks to allow it for checks registered through the"
-                            + " API".formatted(network, IpAddresses.shortest(all[0])));
+                    ("dial %s: %s is a link-local address or a cloud metadata address; set "
+                                    + "enable_link_local_checks to allow it for checks registered through the"
+                                    + " API")
+                            .formatted(network, IpAddresses.shortest(all[0])));
         }
         return allowed;
     }

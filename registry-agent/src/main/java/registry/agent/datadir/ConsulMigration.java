@@ -192,12 +192,9 @@ public final class ConsulMigration {
             }
         } catch (IOException e) {
             throw new IOException(
-                    "failed to import Consul state from \"%s\": %s; to start without it, "
-                            + "move %s out of the data directory"
-                                    .formatted(
-                                            dataDir,
-                                            DurableFiles.explain(e),
-                                            dataDir.resolve("raft")),
+                    ("failed to import Consul state from \"%s\": %s; to start without it, "
+                                    + "move %s out of the data directory")
+                            .formatted(dataDir, DurableFiles.explain(e), dataDir.resolve("raft")),
                     e);
         }
         try (InputStream in = Files.newInputStream(archive)) {

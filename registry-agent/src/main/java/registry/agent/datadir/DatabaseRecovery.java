@@ -78,9 +78,10 @@ public final class DatabaseRecovery {
         this.clusterId = RaftStorage.clusterId(backups);
         if (config.node().server() && isOnlyServer()) {
             throw new IOException(
-                    "the database is damaged: %s. It cannot be recovered automatically "
-                            + "because this is the only server of its cluster; nothing was changed. "
-                            + "%s".formatted(damage.getMessage(), recoveryInstructions()));
+                    ("the database is damaged: %s. It cannot be recovered automatically "
+                                    + "because this is the only server of its cluster; nothing was changed. "
+                                    + "%s")
+                            .formatted(damage.getMessage(), recoveryInstructions()));
         }
         log.error(
                 "the database is damaged and will be replaced once a leader is "

@@ -438,8 +438,7 @@ class ConfigLoaderTest {
         assertThat(
                         sources.file(
                                         "f.json",
-                                        "{\"telemetry\": "
-                                                + "[".repeat(2000)
+                                        ("{\"telemetry\": " + "[").repeat(2000)
                                                 + "]".repeat(2000)
                                                 + "}")
                                 .fault())

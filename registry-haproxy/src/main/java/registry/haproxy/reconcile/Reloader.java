@@ -236,8 +236,9 @@ public final class Reloader {
         if (master == null || processes == null) {
             reject(
                     version,
-                    "reload HAProxy manually to apply %s, or set haproxy.master_socket to "
-                            + "enable automatic reloads".formatted(file.path()),
+                    ("reload HAProxy manually to apply %s, or set haproxy.master_socket to "
+                                    + "enable automatic reloads")
+                            .formatted(file.path()),
                     MIN_RETRY_DELAY);
             return;
         }
@@ -304,9 +305,10 @@ public final class Reloader {
             pending = null;
             reject(
                     reload.version(),
-                    "HAProxy was reloaded but did not load %s; start HAProxy with -f and "
-                            + "this file and, if it runs in a container, mount the directory instead "
-                            + "of the file".formatted(file.path()),
+                    ("HAProxy was reloaded but did not load %s; start HAProxy with -f and "
+                                    + "this file and, if it runs in a container, mount the directory instead "
+                                    + "of the file")
+                            .formatted(file.path()),
                     MIN_RETRY_DELAY);
         } else {
             LOG.warn(

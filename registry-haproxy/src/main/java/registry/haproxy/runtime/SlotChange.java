@@ -221,8 +221,8 @@ public record SlotChange(String description, List<Command> commands) {
      */
     private static Command address(String server, Endpoint endpoint) {
         String success =
-                "(IP changed from '[^']*' to '[^']*'|no need to change the addr)?(, )?"
-                        + "(port changed from '[^']*' to '%d'|no need to change the port)?"
+                ("(IP changed from '[^']*' to '[^']*'|no need to change the addr)?(, )?"
+                                        + "(port changed from '[^']*' to '%d'|no need to change the port)?")
                                 .formatted(endpoint.port())
                         + " by 'stats socket command'|nothing changed";
         String arguments = "addr %s port %d".formatted(endpoint.addressText(), endpoint.port());
