@@ -1,0 +1,26 @@
+package registry.it.packages;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import registry.it.Launcher;
+
+class EntrypointIT {
+    /**
+     * The entry point reads the subcommands from the help text, which {@link EntrypointTest} fakes.
+     */
+    @Test
+    void recognizesSubcommandInRealHelpText() {
+        String path = Launcher.home().resolve("bin") + ":" + System.getenv("PATH");
+
+        Launcher.Result result =
+                Launcher.run(
+                        List.of("sh", "../packages/container/docker-entrypoint.sh", "keygen"),
+                        Map.of("PATH", path, "CONSUL_DISABLE_PERM_MGMT", "1"),
+                        "");
+
+        assertThat(result.out().strip()).as(result.all()).isBase64().hasSize(44);
+    }
+}
