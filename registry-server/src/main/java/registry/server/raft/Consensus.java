@@ -11,26 +11,29 @@ import registry.rpc.Freshness;
 import registry.rpc.membership.Predecessor;
 
 /**
- * Orders commands. An acknowledged command survives any crash, and all servers apply the same
- * commands in the same order. Commands are bytes here.
+ * A replicated log of opaque commands. An acknowledged command survives crashes, and all servers
+ * apply the same commands in the same order.
  */
 public interface Consensus extends AutoCloseable {
-    /** The {@link #lastContactMillis} of a server that has not caught up since it started. */
+    /** The {@link #lastContactMillis} value of a server that has not caught up since it started. */
     long NEVER = Freshness.NEVER;
 
     /**
-     * A voter or learner. {@code id} is its node ID, or its Raft ID while no gossip member is known
-     * to have that one; {@code address} is its RPC address as {@code ip:port}, empty when unknown.
+     * A voter or learner in the Raft configuration.
+     *
+     * @param id the node ID, or the Raft ID if no known node has that Raft ID
+     * @param address the RPC address as {@code ip:port}, or an empty string if it is unknown
      */
     record Peer(String id, String node, String address, boolean leader, boolean voter) {}
 
     /**
-     * The leader's knowledge of a member.
+     * The replication progress of a voter or learner, as seen by the leader.
      *
-     * @param answers whether it answered within an election timeout
-     * @param lastContactMillis since its last answer; 0 on the leader itself
-     * @param lastIndex the last entry that it is known to have; {@code lastTerm} is the term of
-     *     that entry
+     * @param responsive whether the peer has responded within an election timeout
+     * @param lastContactMillis the time since the last successful request to the peer; 0 for the
+     *     leader itself
+     * @param lastTerm the term of the entry at {@code lastIndex}, or 0 if it is unknown
+     * @param lastIndex the index of the last entry that the peer is known to have
      */
     record FollowerProgress(
             String raftId,
@@ -41,32 +44,38 @@ public interface Consensus extends AutoCloseable {
             long lastIndex) {}
 
     /**
-     * Proposes a command. The future completes with the result of {@link StateMachine#apply}, on
-     * the applier's thread, once a quorum has the command on disk. It fails with an {@link
-     * registry.api.ApiException}: NO_LEADER unless this server leads and has applied all earlier
-     * terms, OVERLOADED when its bounded queue is full, UNKNOWN when the command may or may not
-     * have been applied.
+     * Proposes a command. Once a quorum has the command on disk and this server has applied it, the
+     * future completes on the state machine thread with the result of {@link StateMachine#apply}.
+     *
+     * <p>Otherwise the future fails with an {@link registry.api.ApiException} of one of these
+     * kinds:
+     *
+     * <ul>
+     *   <li>{@code NO_LEADER} if this server is not the leader or has not yet applied all entries
+     *       of earlier terms
+     *   <li>{@code OVERLOADED} if the proposal queue is full
+     *   <li>{@code TOO_LARGE} if the command exceeds the size limit
+     *   <li>{@code UNKNOWN} if the command may or may not have been applied
+     * </ul>
      */
     CompletableFuture<Object> propose(byte[] command);
 
     /**
-     * Completes when the local state contains all that was acknowledged anywhere before the call: a
-     * linearizable read may follow.
+     * Returns a future that completes when the local state contains every write that was
+     * acknowledged before this call. A read that follows is linearizable.
      */
     CompletableFuture<Void> readIndex();
 
     /**
-     * True while this server leads, has applied an entry of its own term, and a quorum has answered
-     * within an election timeout.
+     * Returns whether this server is the leader, has applied an entry of its current term, and has
+     * heard from a quorum within an election timeout.
      */
     boolean isReadyLeader();
 
-    /** ID of the leader as this server knows it; empty while there is none. */
+    /** Returns the ID of the current leader, or an empty string if no leader is known. */
     String leaderId();
 
-    /**
-     * Where {@link #leaderId} serves calls, as {@code ip:port}; empty text when that is unknown.
-     */
+    /** Returns the leader's RPC address as {@code ip:port}, or an empty string if it is unknown. */
     String leaderAddress();
 
     /**
@@ -76,6 +85,7 @@ public interface Consensus extends AutoCloseable {
      */
     long lastContactMillis();
 
+    /** Returns the voters and learners in the Raft configuration. */
     List<Peer> peers();
 
     /**
@@ -109,52 +119,66 @@ public interface Consensus extends AutoCloseable {
     }
 
     /**
-     * Returns the facts that the servers of this cluster have reported on the RPC port, by node ID.
-     * The map is immutable, and the same instance is returned until a fact changes.
+     * Returns the metadata that the servers of this cluster have reported on the RPC port, by node
+     * ID. The map is immutable, and the same instance is returned until the metadata changes.
      */
     default Map<String, Map<String, String>> reportedFacts() {
         return Map.of();
     }
 
-    /** The addresses of the voters to which this server has no connection. */
+    /** Returns the RPC addresses of the voters to which this server has no connection. */
     default Set<String> unreached() {
         return Set.of();
     }
 
-    /** The progress of all members on the leader; empty on other servers. */
+    /**
+     * Returns the replication progress of all voters and learners, or an empty list if this server
+     * is not the leader.
+     */
     List<FollowerProgress> progress();
 
-    /** Sets what this server does to the group by itself while it leads. */
+    /**
+     * Sets the Autopilot configuration that this server uses to add and remove voters while it is
+     * the leader.
+     */
     default void configure(AutopilotConfig autopilot) {}
 
     /**
-     * Removes a voter. Only on the leader.
+     * Removes a voter and blocks until the change is committed.
      *
-     * @throws registry.api.ApiException REFUSED when the other voters that answer are not a quorum
+     * @throws registry.api.ApiException if this server is not the leader, the remaining responsive
+     *     voters would not form a quorum, or the change fails
      */
     void removeVoter(String raftId);
 
     /**
-     * Transfers the leadership, and waits for it.
+     * Transfers leadership and blocks until another server is the leader.
      *
-     * @param id node ID of the new leader; empty for any other voter
-     * @throws registry.api.ApiException REFUSED with the reason
+     * @param id the node ID or Raft ID of the new leader, or an empty string for any other voter
+     * @throws registry.api.ApiException if this server is not the leader, or if the transfer is
+     *     rejected or times out
      */
     void transferLeadership(String id);
 
     /**
-     * Prepares the leaving of this server: if it leads, another voter does when this returns,
-     * unless none takes over within seconds.
+     * Transfers leadership, if this server has it, in preparation for a graceful leave. Blocks for
+     * up to five seconds until another server is the leader.
      */
     default void handOver() {}
 
-    /** After gossip says that this server leaves, waits until it is no longer a voter. */
+    /**
+     * Notifies the other servers that this server is leaving, and waits up to five seconds to be
+     * removed as a voter. Call this after announcing the leave in gossip.
+     */
     default void awaitRelease() {}
 
-    /** Figures for {@code registry info}: applied_index, commit_index, term, state, … */
+    /**
+     * Returns the Raft statistics for {@code registry info}, such as {@code commit_index}, {@code
+     * term} and {@code state}.
+     */
     SortedMap<String, String> stats();
 
-    /** Stops cleanly: a snapshot when it is worth it, then the stores are closed. */
+    /** Shuts down Raft. Takes a snapshot first if enough log has accumulated since the last one. */
     @Override
     void close();
 }

@@ -3,19 +3,27 @@ package registry.server.raft;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 
 /**
- * Lengthens the election timeout on busy machines. When votes come late, the server's own timers
- * fire late, or one leader after the other is missed, the machines are probably busy rather than
- * dead, and elections at the planned pace would interrupt each other for ever. Each such sign
- * doubles the timeout, and each quiet five seconds halve it again.
+ * Exponential backoff for the election timeout on overloaded hosts. Failed elections, late timers
+ * and frequent leader changes suggest that the servers are slow rather than down. With a fixed
+ * timeout, their elections could interrupt each other indefinitely.
+ *
+ * <p>A failed election, or a new term within 30 seconds of the previous one, doubles the timeout,
+ * up to a factor of 16. A late timer raises the factor to at least 2. Every five seconds without
+ * such an event halve the factor.
+ *
+ * <p>All timestamps are {@link System#nanoTime} values. This class is thread-safe.
  */
 final class ElectionBackoff {
     private static final int MOST_DOUBLINGS = 4;
     private static final long QUIET_NANOS = 5_000_000_000L;
 
-    /** A leader that is missed so soon after the last one was slow, not dead. */
+    /**
+     * A new term this soon after the previous one suggests that the leader was slow rather than
+     * down.
+     */
     private static final long REPEATED_NANOS = 30_000_000_000L;
 
-    /** Late by less is nothing to a timeout of 300 ms. */
+    /** The timer delay that is tolerated, given the minimum election timeout of 300 ms. */
     private static final long LATE_NANOS = 200_000_000;
 
     @GuardedBy("this")
@@ -30,7 +38,7 @@ final class ElectionBackoff {
     @GuardedBy("this")
     private long lastBegun;
 
-    /** A term begins because a server has missed the leader. */
+    /** Records the start of a new term. */
     synchronized void begins(long now) {
         if (hasBegun && now - lastBegun < REPEATED_NANOS) {
             trouble(present(now) + 1, now);
@@ -39,13 +47,13 @@ final class ElectionBackoff {
         lastBegun = now;
     }
 
-    /** An election has ended without a leader. */
+    /** Records an election that ended without a leader. */
     synchronized void failed(long now) {
         trouble(present(now) + 1, now);
-        hasBegun = false; // the next one is for the same leader
+        hasBegun = false; // The next term only repeats this election.
     }
 
-    /** A timer has run, so many nanoseconds behind its time. */
+    /** Records that a timer fired {@code delayNanos} after its scheduled time. */
     synchronized void ran(long late, long now) {
         if (late > LATE_NANOS) {
             trouble(Math.max(1, present(now)), now);
@@ -58,7 +66,7 @@ final class ElectionBackoff {
         lastTrouble = now;
     }
 
-    /** What a planned time is to be multiplied by. */
+    /** Returns the current multiplier for election timeouts, from 1 to 16. */
     synchronized int factor(long now) {
         return 1 << present(now);
     }

@@ -6,15 +6,19 @@ import com.alipay.sofa.jraft.storage.RaftMetaStorage;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import registry.common.util.ByteArrays;
 import registry.server.storage.NodeStore;
 
 /**
- * Term and vote of this server, on disk before any other server learns them. One row in family
- * META: the term (8 bytes) and the candidate it voted for, if any. The engine writes it while it
- * holds its lock.
+ * The current term and vote of this server, which are synced to disk before any other server learns
+ * of them. They are stored as one row in the {@code meta} column family: the term (8 bytes),
+ * followed by the candidate that received the vote, if any. JRaft holds its node lock while it
+ * writes them.
  */
 final class HardState implements RaftMetaStorage {
+    private static final Logger LOG = LoggerFactory.getLogger(HardState.class);
     private static final byte[] KEY = "ballot".getBytes(StandardCharsets.UTF_8);
 
     private final NodeStore store;
@@ -38,17 +42,17 @@ final class HardState implements RaftMetaStorage {
         PeerId peer = new PeerId();
         if (!name.isEmpty() && !peer.parse(name)) {
             throw new IllegalStateException(
-                    "the vote \"" + name + "\" of term " + term + " can't be read");
+                    "failed to parse stored vote \"" + name + "\" of term " + term);
         }
         vote = peer;
     }
 
-    /** Runs {@code begun} whenever a term has begun, for which some server is a candidate. */
+    /** Sets the listener that runs when this server enters a new term. */
     void onTerm(Runnable begun) {
         onTerm = begun;
     }
 
-    /** Runs {@code started} whenever this server has become a candidate. */
+    /** Sets the listener that runs when this server becomes a candidate. */
     void onElection(Runnable started) {
         onElection = started;
     }
@@ -58,7 +62,7 @@ final class HardState implements RaftMetaStorage {
         return true;
     }
 
-    /** The store belongs to the node, which closes it. */
+    /** Does nothing, because the {@link NodeStore} is closed by its owner. */
     @Override
     public void shutdown() {}
 
@@ -72,7 +76,10 @@ final class HardState implements RaftMetaStorage {
         return term;
     }
 
-    /** Time since the present term began, or since the start of this server if that is later. */
+    /**
+     * Returns the time since the current term started, or since this server started if that was
+     * later.
+     */
     long millisInTerm() {
         return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - termBegun);
     }
@@ -92,16 +99,21 @@ final class HardState implements RaftMetaStorage {
         byte[] name =
                 peer.isEmpty() ? new byte[0] : peer.toString().getBytes(StandardCharsets.UTF_8);
         store.put(NodeStore.META, KEY, ByteArrays.of(newTerm, name), true);
-        // The engine stores a new term before it votes for another server in it.
+        // JRaft stores a new term before it votes for another server in that term. A new term that
+        // arrives with a vote therefore means that this server is a candidate.
         boolean isNew = newTerm > term;
         term = newTerm;
         vote = peer.copy();
         if (isNew) {
             termBegun = System.nanoTime();
+            LOG.debug("entering new term: term={}", newTerm);
             onTerm.run();
         }
         if (isNew && !peer.isEmpty()) {
+            LOG.debug("entering candidate state: term={}", newTerm);
             onElection.run();
+        } else if (!peer.isEmpty()) {
+            LOG.debug("vote recorded: term={} candidate={}", newTerm, peer.getIp());
         }
         return true;
     }

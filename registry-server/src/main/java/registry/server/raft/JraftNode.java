@@ -33,12 +33,18 @@ import registry.rpc.transport.Transport;
 import registry.server.config.ServerConfig;
 
 /**
- * Consensus by SOFAJRaft on the node's own store. Peers are identified by Raft ID; see {@link
- * RaftStorage}.
+ * A Raft server implemented with SOFAJRaft on top of the node's database. Peers are identified by
+ * Raft ID; see {@link RaftStorage}.
  *
- * <p>The steps of a command: {@link #propose} -> the engine's proposing thread assigns index and
- * term -> its log thread writes all waiting commands as one synced batch -> its state machine
- * thread applies the command and completes the future.
+ * <p>A command is processed as follows:
+ *
+ * <ol>
+ *   <li>{@link #propose} checks the queue limits and passes the command to JRaft.
+ *   <li>JRaft's proposal thread assigns the index and term.
+ *   <li>JRaft's log thread writes all queued commands in one batch with one fsync.
+ *   <li>Once a quorum has the command, JRaft's state machine thread applies it and completes the
+ *       future.
+ * </ol>
  */
 public final class JraftNode implements AutoCloseable {
     static {
@@ -47,7 +53,7 @@ public final class JraftNode implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(JraftNode.class);
 
-    /** The port has no meaning: a peer is identified by its Raft ID. */
+    /** A placeholder for the port that JRaft requires. Peers are identified by Raft ID alone. */
     static final int NO_PORT = 1;
 
     private static final long QUEUE_BYTES = 32L << 20;
@@ -75,19 +81,20 @@ public final class JraftNode implements AutoCloseable {
     private final AtomicLong pendingBytes = new AtomicLong();
 
     /**
-     * Bytes of large commands that may still enter the log's queue. Heartbeats share connections
-     * with entries: behind a long queue the leader would look dead to itself and to others.
+     * The remaining byte budget for large commands in the log queue. Heartbeats share connections
+     * with log entries, so a long queue would delay them and cause an election.
      */
     private final Semaphore large = new Semaphore(LARGE_QUEUE_BYTES, true);
 
     private volatile boolean closed;
 
     /**
-     * Takes part in the cluster that {@code disk} belongs to. Returns before a leader is known.
+     * Starts Raft for the cluster that {@code storage} belongs to. Does not wait for a leader.
      *
-     * @param transport serves Raft from now on
-     * @param addresses the current address of each server by its Raft ID; null while it is unknown
-     * @throws IOException when the engine does not start
+     * @param onFatalError stops the process after an unrecoverable error
+     * @param transport the transport on which this constructor registers the Raft protocol
+     * @param addresses returns the current address of a server by Raft ID, or null if it is unknown
+     * @throws IOException if JRaft fails to start
      */
     public JraftNode(
             RaftStorage disk,
@@ -128,19 +135,27 @@ public final class JraftNode implements AutoCloseable {
         RaftTimers.lookForQuorum(name, members::isTimeToLookForQuorum);
         if (!node.init(JraftOptions.of(name, config, parts, founders, machine))) {
             close();
-            throw new IOException("the Raft engine did not start, the log says why");
+            throw new IOException(
+                    "failed to start Raft; see the preceding log messages for the cause");
         }
         connections.onLeaderMessage(stateAge::refresh);
         connections.rejectRequestsWhile(node::isStalled);
         parts.connections().engineRuns(true);
+        LOG.debug(
+                "Raft started: raft_id={} state={} term={} last_log_index={}",
+                disk.raftId(),
+                state(),
+                disk.hardState().getTerm(),
+                store.getLastLogIndex());
         if (store.isEmpty() && founders.size() > 1 && founders.getFirst().equals(self)) {
             Thread.ofVirtual().name("first-election").start(this::standFirst);
         }
     }
 
     /**
-     * The first founder of a new cluster stands for election as soon as it is connected to a
-     * quorum. Nobody can lead yet, so there is no leader to wait for.
+     * Starts the first election of a new cluster as soon as a quorum is connected. A new cluster
+     * has no leader, so there is no need to wait for the election timeout. Runs only on the first
+     * of the initial voters.
      */
     private void standFirst() {
         long end =
@@ -161,6 +176,10 @@ public final class JraftNode implements AutoCloseable {
         }
     }
 
+    /**
+     * Proposes a command as described in {@link Consensus#propose}. A large command may block until
+     * there is room in the queue.
+     */
     public CompletableFuture<Object> propose(byte[] command) {
         // A new leader that is still applying earlier terms has validated the command against an
         // outdated state, and its followers could apply the command long before the leader does.
@@ -169,10 +188,11 @@ public final class JraftNode implements AutoCloseable {
         }
         int bytes = command.length;
         if (bytes > RaftConnections.MAX_COMMAND_BYTES) {
-            // In the log it would be sent to the others again and again.
+            // The command would not fit into a frame, so the leader would retry its replication
+            // forever.
             return CompletableFuture.failedFuture(Proposal.tooLarge(bytes));
         }
-        // Update both counters before the comparison, because ended() decrements both.
+        // Update both counters before the comparison, because decrementPending() decrements both.
         int queuedCommands = pending.incrementAndGet();
         long queuedBytes = pendingBytes.addAndGet(bytes);
         if (queuedCommands > JraftOptions.QUEUE || queuedBytes > QUEUE_BYTES) {
@@ -205,7 +225,8 @@ public final class JraftNode implements AutoCloseable {
 
     public CompletableFuture<Void> readIndex() {
         if (isReadyLeader() && machine.isSoleVoter()) {
-            // Every acknowledged command was applied here, and no other server can lead.
+            // A sole voter has applied every acknowledged command, and no other server can be the
+            // leader.
             return CompletableFuture.completedFuture(null);
         }
         CompletableFuture<Void> read = new CompletableFuture<>();
@@ -228,7 +249,11 @@ public final class JraftNode implements AutoCloseable {
         return read;
     }
 
-    /** The state machine learns of a lost leadership late, so its term must be the current one. */
+    /**
+     * Returns whether this server has applied all entries of earlier terms as the leader. The state
+     * machine is notified of lost leadership asynchronously, so its term is compared with the
+     * current term.
+     */
     private boolean hasAppliedEarlierTerms() {
         long term = machine.leadingTerm();
         return term > 0 && term == disk.hardState().getTerm();
@@ -240,7 +265,7 @@ public final class JraftNode implements AutoCloseable {
                 && (machine.isSoleVoter() || members.hearsQuorum());
     }
 
-    /** See {@link Consensus#lastContactMillis}. */
+    /** Returns the age of the local state as described in {@link Consensus#lastContactMillis}. */
     public long lastContactMillis() {
         return markCurrentIfLeader() ? 0 : stateAge.millis();
     }
@@ -258,14 +283,16 @@ public final class JraftNode implements AutoCloseable {
         return node.isLeader(false);
     }
 
-    /** Who belongs to the group; the leader changes them here. */
+    /** Returns the object through which the Raft configuration is read and changed. */
     public RaftMembers members() {
         return members;
     }
 
     /**
-     * @param id Raft ID of the new leader; empty for any other voter
-     * @throws ApiException REFUSED with the reason
+     * Starts a leadership transfer without waiting for it to complete.
+     *
+     * @param id the Raft ID of the new leader, or an empty string for any other voter
+     * @throws ApiException if JRaft rejects the transfer
      */
     public void transferLeadership(String id) {
         Status status =
@@ -273,6 +300,7 @@ public final class JraftNode implements AutoCloseable {
         if (!status.isOk()) {
             throw ApiException.refused(status.getErrorMsg());
         }
+        LOG.debug("leadership transfer started: target={}", id.isEmpty() ? "any" : id);
     }
 
     public SortedMap<String, String> stats() {
@@ -324,7 +352,10 @@ public final class JraftNode implements AutoCloseable {
         }
     }
 
-    /** From the state machine's thread, which must not wait for a place in its own queue. */
+    /**
+     * Takes a snapshot on the snapshot thread. The caller may be the state machine thread, which
+     * would deadlock if it waited for room in its own queue.
+     */
     private void askSnapshot() {
         snapshotThread.execute(() -> {
             awaitEngineKnowsWhatWasApplied();
@@ -332,7 +363,10 @@ public final class JraftNode implements AutoCloseable {
         });
     }
 
-    /** Else the engine would find that nothing has happened since the last snapshot. */
+    /**
+     * Waits until JRaft's applied index has caught up with the state machine. Otherwise JRaft could
+     * skip the snapshot because it sees no new entries.
+     */
     private void awaitEngineKnowsWhatWasApplied() {
         long asked = machine.appliedIndex();
         while (appliedIndex() < asked) {
@@ -341,8 +375,8 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Not when nothing was applied since the last: the engine would then give the log free up to
-     * it.
+     * Takes a snapshot, unless no entry has been applied since the last one. In that case JRaft
+     * would only truncate the log up to the existing snapshot.
      */
     private CompletableFuture<@Nullable Void> takeSnapshot() {
         if (appliedIndex() <= snapshotIndex()) {
@@ -352,7 +386,7 @@ public final class JraftNode implements AutoCloseable {
         CompletableFuture<@Nullable Void> taken = new CompletableFuture<>();
         node.snapshot(status -> {
             if (!status.isOk() && !closed) {
-                LOG.warn("no snapshot was taken: status=\"{}\"", status);
+                LOG.warn("failed to take snapshot: status=\"{}\"", status);
             }
             snapshotPolicy.ended(status.isOk());
             taken.complete(null);
@@ -381,5 +415,6 @@ public final class JraftNode implements AutoCloseable {
         RaftTimers.forget(node.getNodeId().toString());
         parts.connections().close();
         snapshotThread.close();
+        LOG.debug("Raft stopped: raft_id={}", disk.raftId());
     }
 }

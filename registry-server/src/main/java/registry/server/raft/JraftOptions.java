@@ -13,16 +13,16 @@ import java.util.concurrent.TimeUnit;
 import registry.common.os.SignalHandler;
 import registry.server.config.ServerConfig;
 
-/** How the engine is set up. */
+/** The configuration of JRaft. */
 final class JraftOptions {
     static final String GROUP = "registry";
 
-    /** Commands that may wait for the log. */
+    /** The maximum number of commands that are proposed but not yet applied. */
     static final int QUEUE = 4096;
 
     /**
-     * How many entries a learner may be behind when it becomes a voter; the engine uses the same
-     * value.
+     * The maximum number of entries by which a learner may trail the leader when it is promoted.
+     * Also used as JRaft's catch-up margin.
      */
     static final int CAUGHT_UP_ENTRIES = 1000;
 
@@ -31,24 +31,25 @@ final class JraftOptions {
     private static final int HEARTBEATS_PER_TIMEOUT = 4;
 
     /**
-     * Messages on their way to one peer besides the one that is sent, each of half a megabyte at
-     * most unless one command is larger. What comes while they are is sent together, synced
-     * together and answered once: more messages would cost more and bring nothing forward sooner.
+     * The limit on pipelined AppendEntries requests per peer, not counting the one being sent. Each
+     * request holds at most 512 KiB, unless a single command is larger. Commands that arrive in the
+     * meantime are batched into one request, one fsync and one response, so a higher limit would
+     * add overhead without reducing latency.
      */
     private static final int INFLIGHT_MESSAGES = 2;
 
     static {
-        // When the engine's node class is loaded it takes SIGUSR2, to write files into the working
-        // directory. The JVM uses that signal for itself.
+        // Loading NodeImpl installs a SIGUSR2 handler that dumps files into the working directory.
+        // The JVM uses that signal internally, so restore the previous handler.
         try {
             Object before = SignalHandler.replace("USR2", null);
             Class.forName("com.alipay.sofa.jraft.core.NodeImpl");
             SignalHandler.replace("USR2", before);
         } catch (ReflectiveOperationException e) {
-            throw new IllegalStateException("the Raft engine can't be loaded", e);
+            throw new IllegalStateException("failed to load JRaft", e);
         }
-        // The wire types, before the first message: what fails later is only logged by the engine's
-        // threads.
+        // Load the protobuf message types now. A later failure would only be logged by a JRaft
+        // thread.
         ProtobufMsgFactory.load();
         ThreadPoolsFactory.registerThreadPool(
                 GROUP,
@@ -64,11 +65,15 @@ final class JraftOptions {
     private JraftOptions() {}
 
     /**
-     * Loads what the engine shares between its nodes; to be called before the first one is made.
+     * Triggers the static initializer, which sets up JRaft's global state. Call this before
+     * creating the first node.
      */
     static void load() {}
 
-    /** The time without a word of the leader after which a server stands for election. */
+    /**
+     * Returns how long a follower waits without hearing from the leader before it starts an
+     * election, excluding backoff and jitter.
+     */
     static int electionMillis(ServerConfig config) {
         return Math.max(
                 MIN_ELECTION_MILLIS,
@@ -83,7 +88,7 @@ final class JraftOptions {
             JraftStateMachine machine) {
         var options =
                 new NodeOptions() {
-                    /** After this time without a word the engine takes a leader for dead. */
+                    /** Returns the election timeout including the current backoff. */
                     @Override
                     public int getElectionTimeoutMs() {
                         return super.getElectionTimeoutMs() * RaftTimers.factor(name);
@@ -102,8 +107,7 @@ final class JraftOptions {
         options.setEnableMetrics(false);
         options.setRpcConnectTimeoutMs(100);
         options.setRpcProcessorThreadPoolSize(3);
-        // A server that is already a member has the members in its log or snapshot, and ignores
-        // these.
+        // JRaft ignores the initial configuration if the log or a snapshot already contains one.
         options.setInitialConf(new Configuration(founders));
         RaftOptions raft = options.getRaftOptions();
         raft.setMaxElectionDelayMs(electionMillis / 2);
@@ -112,7 +116,7 @@ final class JraftOptions {
         raft.setApplyBatch(256);
         raft.setOpenStatistics(false);
         raft.setMaxByteCountPerRpc(1 << 20);
-        // In flight to one peer must fit into a link's queue.
+        // The in-flight requests to a peer must fit into the connection's send queue.
         raft.setMaxReplicatorInflightMsgs(INFLIGHT_MESSAGES);
         return options;
     }

@@ -16,8 +16,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The engine's way to its peers, found by it as a service. An endpoint's host is the peer's raft
- * id.
+ * An adapter that sends JRaft's requests through {@link RaftConnections}. JRaft loads this class
+ * through its service provider interface. The host of an endpoint is the peer's Raft ID.
  */
 @SPI(name = "registry", priority = 100)
 public final class JraftRpcFactory implements RaftRpcFactory {
@@ -31,7 +31,8 @@ public final class JraftRpcFactory implements RaftRpcFactory {
 
     @Override
     public RpcServer createRpcServer(Endpoint endpoint, ConfigHelper<RpcServer> helper) {
-        throw new UnsupportedOperationException("the engine opens no port of its own");
+        throw new UnsupportedOperationException(
+                "JRaft uses the shared RPC port and cannot open its own");
     }
 
     private static final class Client implements RpcClient {
@@ -39,8 +40,8 @@ public final class JraftRpcFactory implements RaftRpcFactory {
         private @Nullable ReplicatorGroup group;
 
         /**
-         * The engine passes the options of its node, from which this client learns which node it
-         * belongs to.
+         * Finds the connections of the node that owns this client, using the node options that
+         * JRaft passes in.
          */
         @Override
         public boolean init(RpcOptions options) {
@@ -67,7 +68,7 @@ public final class JraftRpcFactory implements RaftRpcFactory {
             return checkConnection(peer);
         }
 
-        /** A link outlives the engine's interest in it. */
+        /** Does nothing, because {@link RaftConnections} decides when to close connections. */
         @Override
         public void closeConnection(Endpoint peer) {}
 
@@ -76,7 +77,10 @@ public final class JraftRpcFactory implements RaftRpcFactory {
             group = replicators;
         }
 
-        /** Only for a ping while there is no connection, which the engine can't make. */
+        /**
+         * Always fails. JRaft calls this method only to ping a peer that is not connected, and
+         * connections are opened by {@link RaftConnections} instead.
+         */
         @Override
         public Object invokeSync(
                 Endpoint peer, Object request, InvokeContext context, long timeoutMillis)

@@ -9,7 +9,7 @@ import com.alipay.sofa.jraft.storage.LogStorage;
 import com.alipay.sofa.jraft.storage.RaftMetaStorage;
 import com.alipay.sofa.jraft.storage.SnapshotStorage;
 
-/** The engine's storages and its connections to peers. */
+/** The storage implementations and peer connections that one JRaft node uses. */
 record JraftServices(RaftStorage disk, RaftConnections connections) implements JRaftServiceFactory {
     @Override
     public LogStorage createLogStorage(String uri, RaftOptions options) {

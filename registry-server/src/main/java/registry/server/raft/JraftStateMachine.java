@@ -5,6 +5,7 @@ import com.alipay.sofa.jraft.Iterator;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.conf.Configuration;
 import com.alipay.sofa.jraft.core.StateMachineAdapter;
+import com.alipay.sofa.jraft.entity.LeaderChangeContext;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
@@ -19,9 +20,9 @@ import org.slf4j.LoggerFactory;
 import registry.common.util.ByteArrays;
 
 /**
- * Passes committed commands to the {@link StateMachine} on the engine's thread for it. A failure of
- * the state machine is fatal: the next command would build on a state that the other servers do not
- * have.
+ * An adapter that passes committed commands to the {@link StateMachine} on JRaft's state machine
+ * thread. An exception from the state machine is fatal, because continuing could make this server's
+ * state diverge from that of the other servers.
  */
 final class JraftStateMachine extends StateMachineAdapter {
     private static final Logger LOG = LoggerFactory.getLogger(JraftStateMachine.class);
@@ -37,8 +38,10 @@ final class JraftStateMachine extends StateMachineAdapter {
     private volatile boolean soleVoter;
 
     /**
-     * @param voters how many voters there are now; asked while this server leads
-     * @param fatal stops this server, which can't continue and must not answer
+     * Creates the adapter.
+     *
+     * @param voterCount returns the current number of voters; called only on the leader
+     * @param onFatalError stops the process after an unrecoverable error
      */
     JraftStateMachine(
             StateMachine stateMachine,
@@ -55,19 +58,26 @@ final class JraftStateMachine extends StateMachineAdapter {
         this.listener = listener;
     }
 
-    /** The term in which this server leads and has applied an entry of it; 0 when it does not. */
+    /**
+     * Returns the term in which this server is the leader, or 0 if it is not the leader or has not
+     * yet applied an entry of that term.
+     */
     long leadingTerm() {
         return leadingTerm;
     }
 
-    /** Index of the last applied command; the engine itself reports it a little later. */
+    /**
+     * Returns the index of the last applied command. JRaft's applied index can lag slightly behind
+     * this value.
+     */
     long appliedIndex() {
         return appliedIndex;
     }
 
     /**
-     * True when no other server has a vote. It follows a change as soon as the change is committed
-     * in its joint form; until then no other server can be elected without this one.
+     * Returns whether this server is the only voter. The value changes when a membership change is
+     * committed in its joint configuration. Until then, no other server can be elected without this
+     * server's vote.
      */
     boolean isSoleVoter() {
         return soleVoter;
@@ -82,7 +92,7 @@ final class JraftStateMachine extends StateMachineAdapter {
             try {
                 result = stateMachine.apply(entries.getIndex(), command);
             } catch (RuntimeException | Error e) {
-                fatal.accept("command " + entries.getIndex() + " can't be applied", e);
+                fatal.accept("failed to apply Raft log entry " + entries.getIndex(), e);
                 throw e;
             }
             snapshotPolicy.applied(command.length);
@@ -112,11 +122,13 @@ final class JraftStateMachine extends StateMachineAdapter {
         snapshotPolicy.begun(covered);
         try {
             snapshotPolicy.written(writer.write(state));
+            LOG.debug("snapshot written: covered_log_bytes={}", covered);
             done.run(Status.OK());
         } catch (IOException | RuntimeException e) {
-            // Not fatal: the log has everything, and the next snapshot is due after as many bytes.
-            LOG.error("writing a snapshot failed: error=\"{}\"", e.toString());
-            done.run(new Status(RaftError.EINTERNAL, "writing a snapshot failed: %s", e));
+            // This is not fatal. The log still has all entries, and another snapshot is taken when
+            // enough new log has accumulated.
+            LOG.error("failed to write snapshot: error=\"{}\"", e.toString());
+            done.run(new Status(RaftError.EINTERNAL, "failed to write snapshot: %s", e));
         }
     }
 
@@ -129,17 +141,18 @@ final class JraftStateMachine extends StateMachineAdapter {
             LOG.info("snapshot loaded: file={}", saved.getPath());
             return true;
         } catch (IOException | RuntimeException | OutOfMemoryError e) {
-            fatal.accept("the snapshot \"" + saved.getPath() + "\" can't be loaded", e);
+            fatal.accept("failed to load snapshot \"" + saved.getPath() + "\"", e);
             return false;
         }
     }
 
     /**
-     * The engine calls this when the first entry of the term was applied: an entry of its own, so
-     * all before are applied.
+     * Marks this server as the leader. JRaft calls this method after applying the first entry of
+     * the new term, so all entries of earlier terms have been applied.
      */
     @Override
     public void onLeaderStart(long term) {
+        LOG.debug("entering leader state: term={}", term);
         soleVoter = nobodyElseVotes();
         stateMachine.leading(term);
         leadingTerm = term;
@@ -148,8 +161,9 @@ final class JraftStateMachine extends StateMachineAdapter {
     }
 
     /**
-     * The engine throws when the server has lost the leadership since. An exception here would end
-     * the processing of the log for good.
+     * Returns whether this server is the only voter, or false if it has already lost leadership.
+     * JRaft throws in that case, and an uncaught exception here would permanently stop the
+     * application of log entries.
      */
     private boolean nobodyElseVotes() {
         try {
@@ -164,15 +178,37 @@ final class JraftStateMachine extends StateMachineAdapter {
         leadingTerm = 0;
         stateMachine.following();
         LOG.info("cluster leadership lost");
+        LOG.debug("leaving leader state: reason=\"{}\"", status.getErrorMsg());
+    }
+
+    @Override
+    public void onStartFollowing(LeaderChangeContext context) {
+        LOG.debug(
+                "following new leader: leader={} term={}",
+                context.getLeaderId().getIp(),
+                context.getTerm());
+    }
+
+    @Override
+    public void onStopFollowing(LeaderChangeContext context) {
+        LOG.debug(
+                "stopped following leader: leader={} term={} reason=\"{}\"",
+                context.getLeaderId().getIp(),
+                context.getTerm(),
+                context.getStatus().getErrorMsg());
     }
 
     @Override
     public void onConfigurationCommitted(Configuration committed) {
         soleVoter = committed.size() == 1;
+        LOG.debug(
+                "Raft configuration committed: voters={} learners={}",
+                committed.getPeers(),
+                committed.getLearners());
     }
 
     @Override
     public void onError(RaftException e) {
-        fatal.accept("the Raft engine failed: " + e.getStatus(), e);
+        fatal.accept("Raft failed: " + e.getStatus(), e);
     }
 }

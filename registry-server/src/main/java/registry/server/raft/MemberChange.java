@@ -1,18 +1,22 @@
 package registry.server.raft;
 
-/** One change of one member of the group: never two at a time. */
+/**
+ * A change to the Raft configuration that affects one server. Changes are applied one at a time.
+ */
 public sealed interface MemberChange {
     String raftId();
 
-    /** Gets the log, and has no vote. */
+    /** A change that adds a learner, which receives the log but does not vote. */
     record AddLearner(String raftId) implements MemberChange {}
 
-    /** Gets nothing any more. */
+    /** A change that removes a learner and stops replication to it. */
     record RemoveLearner(String raftId) implements MemberChange {}
 
-    /** Has a vote from now on; refused while it is not caught up. */
+    /**
+     * A change that adds a voter. It fails if the server does not catch up with the log in time.
+     */
     record AddVoter(String raftId) implements MemberChange {}
 
-    /** Has no vote any more. */
+    /** A change that removes a voter. */
     record RemoveVoter(String raftId) implements MemberChange {}
 }

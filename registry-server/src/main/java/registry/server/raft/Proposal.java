@@ -7,34 +7,42 @@ import java.util.function.IntConsumer;
 import registry.api.ApiException;
 import registry.api.ApiException.Kind;
 
-/** One command on its way through the log, and the future that its proposer holds. */
+/**
+ * The future result of a proposed command. It also serves as JRaft's completion callback for the
+ * command.
+ */
 final class Proposal extends CompletableFuture<Object> implements Closure {
     private final int bytes;
     private final IntConsumer ended;
     private final long begun = System.nanoTime();
 
     /**
-     * @param ended takes the command's bytes off what is under way
+     * Creates a pending proposal.
+     *
+     * @param onDone called with the command's size when the proposal completes, to release queue
+     *     capacity
      */
     Proposal(int bytes, IntConsumer ended) {
         this.bytes = bytes;
         this.ended = ended;
     }
 
-    /** When it was made, by {@link System#nanoTime}. */
+    /** Returns the {@link System#nanoTime} at which this proposal was created. */
     long begun() {
         return begun;
     }
 
-    /** On the applier's thread. */
+    /**
+     * Completes this proposal with the state machine's result. Called on the state machine thread.
+     */
     void applied(Object result) {
         ended.accept(bytes);
         complete(result);
     }
 
     /**
-     * Called by the engine for what it could not bring through; also after {@link #applied}, which
-     * then counts.
+     * Fails this proposal with JRaft's status. JRaft also calls this method after {@link
+     * #onApplied}, in which case it does nothing.
      */
     @Override
     public void run(Status status) {
@@ -46,8 +54,9 @@ final class Proposal extends CompletableFuture<Object> implements Closure {
     }
 
     /**
-     * Only a write that certainly never entered the log may fail with such an error: the client may
-     * send it again elsewhere.
+     * Converts a JRaft failure to an API error. The result is {@code NO_LEADER} or {@code
+     * OVERLOADED} only if the command definitely did not enter the log, because clients may retry
+     * those errors on another server.
      */
     static ApiException refusal(Status status) {
         String text = String.valueOf(status.getErrorMsg());
@@ -63,20 +72,19 @@ final class Proposal extends CompletableFuture<Object> implements Closure {
     }
 
     static ApiException overloaded() {
-        return new ApiException(
-                Kind.OVERLOADED, "too many writes are waiting to be written, try again later");
+        return new ApiException(Kind.OVERLOADED, "too many pending writes, try again later");
     }
 
     static ApiException tooLarge(int bytes) {
         return new ApiException(
                 Kind.TOO_LARGE,
-                "a write of %d bytes is too large, at most %d are possible"
+                "write of %d bytes is too large, the limit is %d bytes"
                         .formatted(bytes, RaftConnections.MAX_COMMAND_BYTES));
     }
 
     private static ApiException unknown(String text) {
         return new ApiException(
                 Kind.UNKNOWN,
-                "it is not known whether the write was applied, the leader changed: " + text);
+                "leadership changed, the write may or may not have been applied: " + text);
     }
 }

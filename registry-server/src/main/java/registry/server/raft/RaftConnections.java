@@ -48,20 +48,26 @@ import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
 
 /**
- * Sends and receives the Raft messages of one server: one outgoing connection to each peer for this
- * server's requests, one incoming connection for the peer's. The engine calls with its lock held,
- * so no call blocks: without an open connection it fails at once.
+ * The transport for the Raft messages of one server. Each peer has an outgoing connection for this
+ * server's requests and an incoming connection for its own requests.
+ *
+ * <p>JRaft sends requests while holding its node lock, so sending never blocks. A request fails
+ * immediately if the connection is not open. This class is thread-safe.
  */
 final class RaftConnections implements AutoCloseable {
-    /** Raft's byte in the handshake. */
+    /** The ID of the Raft protocol in the connection handshake. */
     static final byte SERVICE = 1;
 
     /**
-     * The largest command that can be sent to others: a frame contains the command and its header.
+     * The size of the largest command that can be replicated. A frame must hold the command and its
+     * header.
      */
     static final int MAX_COMMAND_BYTES = 7 << 20;
 
-    /** What a server says that leaves; the engine's {@link RaftMessages} have lower numbers. */
+    /**
+     * The message type with which a server announces that it is leaving. The types in {@link
+     * RaftMessages} have lower numbers.
+     */
     private static final byte LEAVING = 100;
 
     private static final int SAY_MILLIS = 1_000;
@@ -74,7 +80,7 @@ final class RaftConnections implements AutoCloseable {
     private final Function<String, @Nullable InetSocketAddress> addresses;
     private final Map<String, PeerDialer> peers = new ConcurrentHashMap<>();
 
-    /** Peers that have said that they leave. */
+    /** The Raft IDs of the peers that have announced that they are leaving. */
     private final Set<String> leaving = ConcurrentHashMap.newKeySet();
 
     private final List<ReplicatorGroup> groups = new CopyOnWriteArrayList<>();
@@ -82,23 +88,28 @@ final class RaftConnections implements AutoCloseable {
     private final Protocol outgoing;
     private final Transport transport;
 
-    /** Done while replies are passed on; see {@link #withoutReplies}. */
+    /**
+     * A future that is incomplete while replies are deferred; see {@link #runWithRepliesDeferred}.
+     */
     private volatile CompletableFuture<Void> replies = CompletableFuture.completedFuture(null);
 
     private volatile boolean engineRuns;
 
-    /** Done when the engine has started; earlier requests wait for it. */
+    /**
+     * A future that completes when JRaft has started. Requests that arrive earlier are deferred
+     * until then.
+     */
     private final CompletableFuture<Void> started = new CompletableFuture<>();
 
     private volatile Runnable onLeaderMessage = () -> {};
     private volatile BooleanSupplier isEngineBlocked = () -> false;
 
-    /** Platform threads: what they run syncs the log. */
+    /** The request handler threads. They are platform threads because handlers block on fsync. */
     private final ExecutorService workers =
             Executors.newCachedThreadPool(
                     Thread.ofPlatform().daemon().name("raft-rpc-", 0).factory());
 
-    /** One thread: the requests of a leader are handled in their order. */
+    /** A single thread, so that AppendEntries requests are handled in order. */
     private final ThreadPoolExecutor entryWorker =
             new ThreadPoolExecutor(
                     1,
@@ -136,13 +147,19 @@ final class RaftConnections implements AutoCloseable {
                 featureLevel);
     }
 
-    /** The engine hears of connections, and answers requests, only while its node runs. */
+    /**
+     * Sets whether the JRaft node is running. JRaft receives requests and connection events only
+     * while it is running.
+     */
     void engineRuns(boolean runs) {
         engineRuns = runs;
         started.complete(null);
     }
 
-    /** Keeps outgoing connections to these peers; other connections stay as they are. */
+    /**
+     * Keeps outgoing connections to exactly these peers and closes the others. Incoming connections
+     * are not affected.
+     */
     void connectOnly(Set<String> raftIds) {
         for (String raftId : raftIds) {
             if (!raftId.equals(self)) {
@@ -166,7 +183,10 @@ final class RaftConnections implements AutoCloseable {
         isEngineBlocked = isBlocked;
     }
 
-    /** On the leader: time since a peer's last answer; the maximum if it never answered. */
+    /**
+     * Returns the time since the leader sent the last request to which a peer responded, or a very
+     * large value if the peer has never responded. Meaningful only on the leader.
+     */
     long millisSinceHeard(String raftId) {
         PeerId peer = new PeerId(raftId, JraftNode.NO_PORT);
         long heard = 0;
@@ -176,7 +196,10 @@ final class RaftConnections implements AutoCloseable {
         return Math.max(0, Utils.monotonicMs() - heard);
     }
 
-    /** On the leader: the last entry that a peer is known to have; 0 when unknown. */
+    /**
+     * Returns the index of the last entry that a peer is known to have, or 0 if it is unknown.
+     * Meaningful only on the leader.
+     */
     long lastIndexOf(String raftId) {
         PeerId peer = new PeerId(raftId, JraftNode.NO_PORT);
         for (ReplicatorGroup group : groups) {
@@ -206,7 +229,7 @@ final class RaftConnections implements AutoCloseable {
         return connection == null ? OptionalInt.empty() : OptionalInt.of(connection.featureLevel());
     }
 
-    /** Whether the peer has a connection to this server's port. */
+    /** Returns whether the peer has an incoming connection to this server's RPC port. */
     boolean isReachedBy(String raftId) {
         return transport.isReachedBy(raftId);
     }
@@ -215,7 +238,7 @@ final class RaftConnections implements AutoCloseable {
         groups.add(group);
     }
 
-    /** Tells all peers that this server leaves. */
+    /** Notifies all connected peers that this server is leaving. Does not wait for responses. */
     void sayLeaving() {
         for (PeerDialer peer : peers.values()) {
             PeerConnection connection = peer.connection();
@@ -236,9 +259,10 @@ final class RaftConnections implements AutoCloseable {
     }
 
     /**
-     * Sends a request; {@code callback} receives the response on its own executor.
+     * Sends a request without blocking. The callback runs on its own executor if it has one, and
+     * otherwise on a worker thread.
      *
-     * @throws RemotingException at once, when there is no connection
+     * @throws RemotingException if there is no connection to the peer
      */
     void call(String raftId, Message request, InvokeCallback callback, long timeoutMillis)
             throws RemotingException {
@@ -254,9 +278,11 @@ final class RaftConnections implements AutoCloseable {
     }
 
     /**
-     * Runs {@code start}, and passes on no reply before it has ended. The engine sends the first
-     * request to a new voter before it waits for that voter to catch up. A quicker reply would be
-     * missed, and in an idle cluster no other one follows.
+     * Runs an action and defers all replies until it returns.
+     *
+     * <p>JRaft sends the first request to a new voter before it starts waiting for that voter to
+     * catch up. It would miss a reply that arrived in between, and in an idle cluster no further
+     * reply would follow.
      */
     void withoutReplies(Runnable start) {
         var held = new CompletableFuture<Void>();
@@ -279,7 +305,9 @@ final class RaftConnections implements AutoCloseable {
         }
     }
 
-    /** While the process stops there may be no receiver left. */
+    /**
+     * Runs a task on a worker thread, or on the calling thread if the workers have been shut down.
+     */
     private void runOnWorkers(Runnable completion) {
         try {
             workers.execute(completion);
@@ -307,11 +335,11 @@ final class RaftConnections implements AutoCloseable {
         callback.complete(message, failure);
     }
 
-    /** The requests on an outgoing connection are this server's own. */
+    /** The handler for outgoing connections, on which peers must not send requests. */
     private final class Outgoing implements PeerConnection.Handler {
         @Override
         public void request(PeerConnection.Request request) {
-            request.refuse("no requests on this connection");
+            request.refuse("this connection does not accept requests");
         }
 
         @Override
@@ -324,11 +352,14 @@ final class RaftConnections implements AutoCloseable {
         }
     }
 
-    /** What the engine takes for its RPC server: the peers' requests come in here. */
+    /** The handler for incoming connections, which acts as JRaft's RPC server. */
     private final class Server implements RpcServer, NoOpLifecycle, PeerConnection.Handler {
         private final Map<String, RpcProcessor<?>> processors = new ConcurrentHashMap<>();
 
-        /** A peer that connects has just begun to accept connections itself. */
+        /**
+         * Reconnects to the peer without further backoff, because a peer that opens a connection is
+         * also accepting connections.
+         */
         @Override
         public void opened(PeerConnection peerConnection) {
             leaving.remove(peerConnection.peer());
@@ -357,7 +388,7 @@ final class RaftConnections implements AutoCloseable {
             }
             RpcProcessor<?> processor = processors.get(message.getClass().getName());
             if (processor == null) {
-                request.refuse("nobody here handles " + message.getClass().getSimpleName());
+                request.refuse("no handler for message type " + message.getClass().getSimpleName());
             } else {
                 started.thenRun(() -> handle(processor, request, message));
             }
@@ -382,7 +413,9 @@ final class RaftConnections implements AutoCloseable {
             if (isHeartbeat(message)
                     && entryWorker.getQueue().isEmpty()
                     && entryWorker.getActiveCount() == 0) {
-                handling.run(); // it overtakes no entries, and waits for no disk
+                handling
+                        .run(); // Running inline is safe: no entries are queued, and a heartbeat
+                                // does no disk I/O.
                 return;
             }
             try {
@@ -402,7 +435,10 @@ final class RaftConnections implements AutoCloseable {
             processors.put(processor.interest(), processor);
         }
 
-        /** Only the engine's own processor of entries listens, which is not used. */
+        /**
+         * Ignores the listener. Only JRaft's default AppendEntries processor registers one, and
+         * {@link EntriesProcessor} replaces that processor.
+         */
         @Override
         public void registerConnectionClosedEventListener(ConnectionClosedEventListener listener) {}
 
@@ -418,9 +454,9 @@ final class RaftConnections implements AutoCloseable {
     }
 
     /**
-     * Answers each request of a leader as soon as it has been handled. The engine's own processor
-     * sends the answers to a peer in the order of the requests: after a request that failed without
-     * an answer it keeps back all later ones, until the leader has given up on several of them.
+     * An AppendEntries processor that sends each response as soon as it is ready. JRaft's default
+     * processor sends responses in request order. If one request fails without a response, it holds
+     * back all later responses until several of them have timed out on the leader.
      */
     private static final class EntriesProcessor extends NodeRequestProcessor<AppendEntriesRequest> {
         EntriesProcessor(Executor executor) {
@@ -457,7 +493,7 @@ final class RaftConnections implements AutoCloseable {
 
         @Override
         public Connection getConnection() {
-            throw new UnsupportedOperationException("the engine does not own connections");
+            throw new UnsupportedOperationException("connections are not exposed to JRaft");
         }
 
         @Override
@@ -466,7 +502,9 @@ final class RaftConnections implements AutoCloseable {
         }
     }
 
-    /** Ends the connections to the peers. The owner of the transport closes it. */
+    /**
+     * Closes the outgoing connections and stops the worker threads. Does not close the transport.
+     */
     @Override
     public void close() {
         peers.values().forEach(PeerDialer::close);

@@ -1,16 +1,18 @@
 package registry.server.raft;
 
 /**
- * Follows what Raft does on this server, for metrics. The engine's threads call it, so no method
- * may wait.
+ * A listener for the Raft events of this server, used for metrics. Its methods are called on
+ * JRaft's threads and must not block.
  */
 public interface RaftListener {
-    /** A command that was proposed here is committed, so many nanoseconds later. */
+    /**
+     * Reports that a command proposed on this server was committed after {@code nanos} nanoseconds.
+     */
     default void committed(long nanos) {}
 
     /**
-     * The leader has checked its quorum, which answered so many milliseconds ago. A sole voter does
-     * not check.
+     * Reports that the leader checked its quorum, which last responded {@code millis} milliseconds
+     * ago. Not called on a sole voter.
      */
     default void quorumChecked(long millis) {}
 

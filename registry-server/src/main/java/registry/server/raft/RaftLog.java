@@ -26,14 +26,14 @@ import registry.server.storage.DamagedDatabaseException;
 import registry.server.storage.NodeStore;
 
 /**
- * The log: in family LOG, from index as 8 bytes big-endian to entry. Its first index is in family
- * META.
+ * The Raft log, stored in the {@code log} column family with the index as an 8-byte big-endian key.
+ * The first index is stored in the {@code meta} column family.
  *
- * <p>Every append is one synced batch. A write that fails stops the process ({@link NodeStore}).
- * One thread writes the log, any thread reads it.
+ * <p>Each append is one batch with one fsync. A failed write halts the process; see {@link
+ * NodeStore}. Only one thread writes the log, but any thread may read it.
  *
- * <p>An entry is kind (1 byte), term (8 bytes) and the command; or kind and the engine's own form
- * for entries that are not commands.
+ * <p>A command is encoded as a type byte, the term (8 bytes) and the command. Any other entry is
+ * encoded as a type byte followed by JRaft's V2 encoding.
  */
 final class RaftLog implements LogStorage {
     private static final byte COMMAND = 1;
@@ -51,8 +51,10 @@ final class RaftLog implements LogStorage {
     private volatile long keepFrom;
 
     /**
-     * @throws DamagedDatabaseException when an entry of the log is damaged or missing; the message
-     *     names it
+     * Opens the log and verifies all of its entries.
+     *
+     * @throws DamagedDatabaseException if an entry is damaged or missing; the message contains its
+     *     index
      */
     RaftLog(NodeStore store) throws IOException {
         this.store = store;
@@ -61,7 +63,7 @@ final class RaftLog implements LogStorage {
         readLog();
     }
 
-    /** Writes rows of family META, all of them in one synced step. */
+    /** Writes rows to the {@code meta} column family atomically and durably. */
     void writeMeta(Map<String, String> rows) {
         store.write(
                 batch -> {
@@ -75,7 +77,10 @@ final class RaftLog implements LogStorage {
                 true);
     }
 
-    /** Makes this server the only voter of what is here; called before the engine starts. */
+    /**
+     * Appends a configuration entry that makes this server the only voter. Call this before JRaft
+     * starts.
+     */
     void separate(String raftId, long term) {
         var alone = new LogEntry(EntryType.ENTRY_TYPE_CONFIGURATION);
         alone.setId(new LogId(last + 1, term));
@@ -85,8 +90,8 @@ final class RaftLog implements LogStorage {
     }
 
     /**
-     * Keeps the entries behind an older snapshot, whatever the engine gives free: they are what
-     * makes it of use.
+     * Prevents truncation of the entries from {@code index} on, even if JRaft requests it. They are
+     * needed to recover from the older snapshot if the newer one is damaged.
      */
     void keepFrom(long index) {
         keepFrom = index;
@@ -96,18 +101,20 @@ final class RaftLog implements LogStorage {
         return last < first;
     }
 
-    /** Reads all entries once, so that damage is found before anything is served. */
+    /** Reads the entire log, so that damage is detected before the server handles requests. */
     private void readLog() throws IOException {
         byte[] saved = store.get(NodeStore.META, FIRST_INDEX);
         first = saved == null ? 1 : ByteBuffer.wrap(saved).getLong();
         last = first - 1;
-        // Reading the whole log does not evict entries from the cache.
+        // Bypass the block cache so that the scan does not evict other data.
         try (var options = new ReadOptions().setFillCache(false);
                 var it = store.db().newIterator(log, options)) {
             for (it.seek(key(first)); it.isValid(); it.next()) {
                 long index = ByteBuffer.wrap(it.key()).getLong();
                 if (index != last + 1) {
-                    throw damaged(last + 1, "it is missing, the next is " + index);
+                    throw damaged(
+                            last + 1,
+                            "the entry is missing, and the next entry has index " + index);
                 }
                 note(index, it.value());
                 last = index;
@@ -124,7 +131,7 @@ final class RaftLog implements LogStorage {
         }
         LogEntry entry = decode(index, value);
         if (entry == null) {
-            throw damaged(index, "it can't be decoded");
+            throw damaged(index, "the entry cannot be decoded");
         }
         if (entry.getType() == EntryType.ENTRY_TYPE_CONFIGURATION) {
             configurations.add(configuration(entry));
@@ -155,7 +162,7 @@ final class RaftLog implements LogStorage {
         return true;
     }
 
-    /** The store belongs to the node, which closes it. */
+    /** Does nothing, because the {@link NodeStore} is closed by its owner. */
     @Override
     public void shutdown() {}
 
@@ -245,7 +252,8 @@ final class RaftLog implements LogStorage {
     }
 
     /**
-     * Whole files go at once; what shares a file with kept entries goes when RocksDB compacts it.
+     * Deletes the SST files that contain only truncated entries. RocksDB reclaims the remaining
+     * space during compaction.
      */
     private void giveBack(long firstKept) {
         try {

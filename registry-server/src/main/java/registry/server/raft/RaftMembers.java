@@ -27,7 +27,10 @@ import registry.server.config.ServerConfig;
 import registry.server.raft.Consensus.FollowerProgress;
 import registry.server.raft.Consensus.Peer;
 
-/** The voters and learners of a group as one of them sees them, and how the leader changes them. */
+/**
+ * Access to the Raft configuration as this server sees it, including the membership changes that
+ * the leader can make.
+ */
 public record RaftMembers(
         ServerConfig config,
         RaftNode node,
@@ -35,21 +38,22 @@ public record RaftMembers(
         JraftServices parts,
         RaftListener listener) {
     /**
-     * The number of election timeouts for which the quorum must be silent before a leader steps
-     * down. Reads end after the first, and a server that reaches the others may be elected then.
-     * But on a busy machine answers are that late, and a new election would take even longer.
+     * The number of election timeouts without contact with a quorum after which a leader steps
+     * down. After the first timeout, the leader stops serving consistent reads, and the other
+     * servers may elect a new leader. Stepping down is delayed because responses can be that slow
+     * on an overloaded host, where a new election would take even longer.
      */
     private static final int SILENT_TIMEOUTS = 3;
 
     private static final int CHANGE_SECONDS = 20;
 
-    /** Raft ID of the leader as this server knows it; empty while there is none. */
+    /** Returns the Raft ID of the current leader, or an empty string if no leader is known. */
     public String leaderId() {
         PeerId leader = node.query(node::getLeaderId, PeerId.emptyPeer());
         return leader == null || leader.isEmpty() ? "" : leader.getIp();
     }
 
-    /** By Raft ID, without addresses. */
+    /** Returns the voters and learners, identified by Raft ID and without names or addresses. */
     public List<Peer> peers() {
         String leader = leaderId();
         Configuration now = node.knownConfiguration();
@@ -65,7 +69,10 @@ public record RaftMembers(
     }
 
     /**
-     * @param named adds to a member what is known of its node
+     * Returns the replication progress of all peers, or an empty list if this server is not the
+     * leader.
+     *
+     * @param resolveNode adds the node ID, name and address to a peer
      */
     public List<FollowerProgress> progress(UnaryOperator<Peer> named) {
         if (!node.isLeader(false)) {
@@ -91,7 +98,9 @@ public record RaftMembers(
                 peer.id(), named.apply(peer), isSelf || answers, contact, termOf(index), index);
     }
 
-    /** Whatever the log no longer holds is in a snapshot, and older than all it holds. */
+    /**
+     * Returns the term of an entry from the log or the newest snapshot, or 0 if neither records it.
+     */
     private long termOf(long index) {
         RaftSnapshotStore.Saved newest = parts.disk().snapshots().newest();
         if (newest != null && newest.index() == index) {
@@ -101,7 +110,10 @@ public record RaftMembers(
         return entry == null ? 0 : entry.getId().getTerm();
     }
 
-    /** Raft IDs of the voters that have answered the leader within an election timeout. */
+    /**
+     * Returns the Raft IDs of the voters that have responded within an election timeout, including
+     * this server. The result is empty if this server is not the leader.
+     */
     public Set<String> aliveVoters() {
         return ids(node::listAlivePeers);
     }
@@ -116,19 +128,19 @@ public record RaftMembers(
         return parts.connections().lastIndexOf(raftId) >= index;
     }
 
-    /** Tells the other servers that this one leaves. */
+    /** Notifies the other servers that this server is leaving. */
     public void sayLeaving() {
         parts.connections().sayLeaving();
     }
 
-    /** Raft IDs of the servers that have said so here. */
+    /** Returns the Raft IDs of the servers that have notified this server that they are leaving. */
     public Set<String> leaving() {
         return parts.connections().leaving();
     }
 
     /**
-     * How long each voter has not answered this leader. It counts from the begin of the term, since
-     * nobody knows what the leader before has heard.
+     * Returns the time since each voter last responded to this leader, by Raft ID. The time is
+     * capped at the age of the current term, because contact with earlier leaders is unknown.
      */
     public Map<String, Duration> silentVoters() {
         long term = parts.disk().hardState().millisInTerm();
@@ -142,12 +154,12 @@ public record RaftMembers(
         return silent;
     }
 
-    /** Raft IDs of the voters to whose ports this server has no connection. */
+    /** Returns the Raft IDs of the voters to which this server has no outgoing connection. */
     public Set<String> unreached() {
         return others(id -> !parts.connections().isConnected(id));
     }
 
-    /** Raft IDs of the voters that have a connection to this server's port. */
+    /** Returns the Raft IDs of the voters that have a connection to this server's RPC port. */
     public Set<String> reachedBy() {
         return others(parts.connections()::isReachedBy);
     }
@@ -166,8 +178,9 @@ public record RaftMembers(
     }
 
     /**
-     * Raft ids of the learners that answer and have nearly all of the log. The engine gives up on a
-     * new voter that needs longer than an election timeout to catch up, as by a large snapshot.
+     * Returns the Raft IDs of the learners that are responsive and have nearly caught up. Only
+     * these can be promoted, because JRaft aborts the addition of a voter that takes more than an
+     * election timeout to catch up, for example by installing a large snapshot.
      */
     public Set<String> readyLearners() {
         long enough = parts.disk().log().getLastLogIndex() - JraftOptions.CAUGHT_UP_ENTRIES;
@@ -188,7 +201,11 @@ public record RaftMembers(
         return node.query(() -> node.listAlivePeers().size() > node.listPeers().size() / 2, false);
     }
 
-    /** The engine's own look ends in giving up when the last answer is as old as a timeout. */
+    /**
+     * Returns whether JRaft's quorum check may run now. That check makes the leader step down after
+     * a single election timeout without a quorum. It is therefore allowed only if it will pass, or
+     * if the quorum has been unresponsive for {@link #STEP_DOWN_TIMEOUT_FACTOR} timeouts.
+     */
     boolean isTimeToLookForQuorum() {
         long[] silences;
         try {
@@ -211,9 +228,9 @@ public record RaftMembers(
     }
 
     /**
-     * Changes one member, on the leader, and waits until the change is committed.
+     * Applies a membership change on the leader and blocks until it is committed.
      *
-     * @throws ApiException INTERNAL with the engine's reason
+     * @throws ApiException if JRaft rejects the change or it is not committed within 20 seconds
      */
     public synchronized void change(MemberChange change) {
         PeerId peer = new PeerId(change.raftId(), JraftNode.NO_PORT);
@@ -231,7 +248,8 @@ public record RaftMembers(
         } catch (IllegalArgumentException | IllegalStateException e) {
             throw new ApiException(ApiException.Kind.INTERNAL, change + ": " + e.getMessage(), e);
         }
-        var late = new Status(RaftError.ETIMEDOUT, "not done in time");
+        var late =
+                new Status(RaftError.ETIMEDOUT, "timed out waiting for the change to be committed");
         Status status = done.completeOnTimeout(late, CHANGE_SECONDS, TimeUnit.SECONDS).join();
         if (!status.isOk()) {
             throw new ApiException(
@@ -250,7 +268,7 @@ public record RaftMembers(
         parts.connections().connectOnly(raftIds);
     }
 
-    /** Begins the first election of the group, unless another server has. */
+    /** Starts an election immediately. Does nothing if the first term has already started. */
     void standNow() {
         TimeoutNowRequest request =
                 TimeoutNowRequest.newBuilder()

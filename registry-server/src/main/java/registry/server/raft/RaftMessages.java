@@ -7,9 +7,12 @@ import java.util.Arrays;
 import java.util.List;
 import registry.common.util.ByteArrays;
 
-/** The engine's messages and their numbers on the wire. */
+/** The wire encoding of JRaft's messages, each of which is identified by a type number. */
 final class RaftMessages {
-    /** A message's number is its place: append only. */
+    /**
+     * The message types. The list index is the type number on the wire, so new types must be
+     * appended.
+     */
     private static final List<Message> TYPES =
             List.of(
                     RpcRequests.ErrorResponse.getDefaultInstance(),
@@ -32,26 +35,30 @@ final class RaftMessages {
     static byte number(Message message) {
         int number = TYPES.indexOf(message.getDefaultInstanceForType());
         if (number < 0) {
-            throw new IllegalArgumentException("no number for " + message.getClass().getName());
+            throw new IllegalArgumentException(
+                    "unsupported Raft message class: " + message.getClass().getName());
         }
         return (byte) number;
     }
 
     static Message parse(byte number, byte[] body) throws InvalidProtocolBufferException {
         if (number < 0 || number >= TYPES.size()) {
-            throw new InvalidProtocolBufferException("message of type " + number);
+            throw new InvalidProtocolBufferException("unknown Raft message type: " + number);
         }
         return TYPES.get(number).getParserForType().parseFrom(body);
     }
 
-    /** A reply contains its own type, because an error may take the place of the expected one. */
+    /**
+     * Encodes a reply prefixed with its type number, because an error response may replace the
+     * expected type.
+     */
     static byte[] wrap(Message reply) {
         return ByteArrays.of(number(reply), reply.toByteArray());
     }
 
     static Message unwrap(byte[] reply) throws InvalidProtocolBufferException {
         if (reply.length == 0) {
-            throw new InvalidProtocolBufferException("an empty reply");
+            throw new InvalidProtocolBufferException("empty Raft reply");
         }
         return parse(reply[0], Arrays.copyOfRange(reply, 1, reply.length));
     }

@@ -28,14 +28,15 @@ import registry.common.os.PrivateFiles;
 import registry.server.storage.DamagedDatabaseException;
 
 /**
- * The two newest snapshots, as files {@code INDEX-TERM.snapshot}. When the newest turns out to be
- * damaged, the older one and the log behind it, which is kept for that, give the same state.
+ * Storage for the two newest snapshots, in files named {@code INDEX-TERM.snapshot}. The log entries
+ * after the older snapshot are retained, so the state can be rebuilt if the newer snapshot is
+ * damaged.
  */
 final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
     private static final Logger LOG = LoggerFactory.getLogger(RaftSnapshotStore.class);
     private static final String SUFFIX = ".snapshot";
 
-    /** Below the data directory. */
+    /** The snapshot directory, relative to the data directory. */
     static final String DIRECTORY = "snapshots";
 
     record Saved(Path file, SnapshotMeta meta, long bytes) {
@@ -56,10 +57,11 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
     }
 
     /**
-     * Opens the directory and looks for the newest good snapshot.
+     * Opens the snapshot directory and finds the newest valid snapshot.
      *
-     * @param isNew whether this server has only now got its Raft ID
-     * @throws IOException when the log does not reach back to it: what lies between them is lost
+     * @param isNew whether this server's Raft ID has just been generated
+     * @throws IOException if entries are missing between that snapshot and the log, or if a new
+     *     server already has snapshots
      */
     static RaftSnapshotStore open(Path dir, RaftLog store, String raftId, boolean isNew)
             throws IOException {
@@ -86,7 +88,7 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
             return new Saved(file, meta, Files.size(file));
         } catch (IOException e) {
             LOG.error(
-                    "a snapshot is damaged and not used: file={} error=\"{}\"",
+                    "skipping damaged snapshot: file={} error=\"{}\"",
                     file,
                     DurableFiles.reason(e));
             damaged.add(file);
@@ -98,18 +100,20 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
         Saved saved = newest;
         if (isNew && (saved != null || !damaged.isEmpty())) {
             throw new DamagedDatabaseException(
-                    "there are snapshots in \"%s\", but the Raft log is lost".formatted(dir));
+                    "found snapshots in \"%s\", but the Raft log is missing".formatted(dir));
         }
         long reached = saved == null ? 0 : saved.index();
         if (store.getFirstLogIndex() > reached + 1) {
-            String why = damaged.isEmpty() ? " in \"" + dir + "\"" : ": damaged are " + damaged;
+            String why =
+                    damaged.isEmpty() ? " in \"" + dir + "\"" : "; damaged snapshots: " + damaged;
             throw new DamagedDatabaseException(
-                    "the Raft log begins at entry %d, and there is no good snapshot up to there%s"
+                    ("the Raft log starts at entry %d, but no valid snapshot covers the "
+                                    + "earlier entries%s")
                             .formatted(store.getFirstLogIndex(), why));
         }
     }
 
-    /** Newest first. */
+    /** Returns the snapshot files in a directory, newest first. */
     static List<Path> files(Path dir) throws IOException {
         List<Path> files = new ArrayList<>();
         try (var listed = Files.newDirectoryStream(dir, "*" + SUFFIX)) {
@@ -144,7 +148,8 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
 
     @Override
     public @Nullable SnapshotReader copyFrom(String uri, SnapshotCopierOptions options) {
-        throw new UnsupportedOperationException("only in steps");
+        throw new UnsupportedOperationException(
+                "synchronous copy is not supported; use startToCopyFrom");
     }
 
     @Override
@@ -174,7 +179,10 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
         return saved;
     }
 
-    /** Counts only verified files: a damaged one is not one of the two that are kept. */
+    /**
+     * Deletes all snapshot files except the two given ones. Both have been verified or just
+     * written, so a damaged file never displaces a valid one.
+     */
     private void prune(Saved newer, @Nullable Saved older) throws IOException {
         for (Path file : files(dir)) {
             if (!file.equals(newer.file()) && (older == null || !file.equals(older.file()))) {
@@ -187,7 +195,10 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
         private final Path file = dir.resolve("writing");
         private long bytes;
 
-        /** Writes and syncs the state; it counts from {@link #close} on. Returns its length. */
+        /**
+         * Writes and syncs the state to a temporary file, and returns the file size in bytes. The
+         * snapshot takes effect in {@link #close()}.
+         */
         long write(StateMachine.Snapshot state) throws IOException {
             bytes = SnapshotFile.write(file, getCurrentMeta(), state);
             return bytes;
@@ -241,7 +252,7 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
     final class Reader extends SnapshotReader implements NoOpLifecycle {
         private final Saved saved;
 
-        /** By which a peer asks for the file. */
+        /** The ID under which JRaft's file service offers this snapshot to peers. */
         private long offer;
 
         private Reader(Saved saved) {

@@ -25,10 +25,12 @@ import registry.server.storage.NodeStore;
 import registry.server.storage.RowBackups;
 
 /**
- * What a server must never lose: its log, its {@link HardState}, its snapshots, and its place in
- * the cluster, rows in family META. The Raft ID is created with the log and ends with it: a voter
- * whose disk was wiped is a different one and can't vote twice. The cluster ID distinguishes
- * clusters that meet.
+ * The durable Raft state of a server: the log, the {@link HardState}, the snapshots, and the
+ * cluster membership data in the {@code meta} column family.
+ *
+ * <p>The Raft ID is generated together with the log. A server whose disk was wiped therefore
+ * returns as a different Raft peer and cannot vote twice in a term. The cluster ID keeps separate
+ * clusters from merging.
  */
 public final class RaftStorage {
     private static final Logger LOG = LoggerFactory.getLogger(RaftStorage.class);
@@ -51,12 +53,14 @@ public final class RaftStorage {
     private volatile List<Predecessor> predecessors;
 
     /**
-     * Opens the log and the newest good snapshot in {@code store}, which stays the caller's to
-     * close. A new Raft ID is durable before any other server learns it: they may found a cluster
-     * with it.
+     * Opens the log and the newest valid snapshot. A new Raft ID is synced to disk before this
+     * constructor returns, because other servers may use it to bootstrap a cluster.
      *
-     * @param nodeName a new Raft ID contains it in part; see {@link #isOf}
-     * @throws DamagedDatabaseException when entries are missing, or the snapshot that they build on
+     * @param store the database, which the caller remains responsible for closing
+     * @param nodeName the name from which part of a new Raft ID is derived; see {@link
+     *     #belongsToNode}
+     * @throws DamagedDatabaseException if log entries, a required snapshot or the Raft ID are
+     *     missing
      */
     public RaftStorage(NodeStore store, Path dataDir, String nodeName) throws IOException {
         this.store = store;
@@ -73,7 +77,8 @@ public final class RaftStorage {
                         .toList();
         this.log = new RaftLog(store);
         if (id.isEmpty() && !log.isEmpty()) {
-            throw new DamagedDatabaseException("there is a Raft log, but its server's id is lost");
+            throw new DamagedDatabaseException(
+                    "found a Raft log, but the server's Raft ID is missing");
         }
         Path directory = dataDir.resolve(RaftSnapshotStore.DIRECTORY);
         this.snapshots = RaftSnapshotStore.open(directory, log, raftId, id.isEmpty());
@@ -83,7 +88,7 @@ public final class RaftStorage {
         }
     }
 
-    /** Empty when there is no such row. */
+    /** Returns the value of a metadata row, or an empty string if the row does not exist. */
     private String row(String key) {
         byte[] value = store.get(NodeStore.META, key.getBytes(UTF_8));
         return value == null ? "" : new String(value, UTF_8);
@@ -111,53 +116,72 @@ public final class RaftStorage {
     }
 
     /**
-     * True when the Raft ID was created on a node of that name: half of it is random, half is
-     * derived from the name, so that the members of a cluster know which earlier server a new one
+     * Returns whether a Raft ID was generated on a node with the given name. Half of the ID is
+     * derived from the name and half is random, so the leader can tell which voter a wiped server
      * replaces.
      */
     public static boolean isOf(String raftId, String node) {
         return raftId.startsWith(nodeMark(node));
     }
 
-    /** The cluster ID of a server whose database can't be read; empty when no copy has it. */
+    /**
+     * Returns the cluster ID from the row backups of a damaged database, or an empty string if they
+     * do not contain it.
+     */
     public static String clusterId(List<RowBackups.Row> copies) {
         return copied(copies, CLUSTER_ID).orElse("");
     }
 
-    /** Returns whether such a server had peers, or empty if the copy of that row is lost. */
+    /**
+     * Returns whether the row backups of a damaged database list any peers, or empty if the backup
+     * of that row is missing.
+     */
     public static Optional<Boolean> hasPeers(List<RowBackups.Row> copies) {
         return copied(copies, ADDRESSES).map(addresses -> !addresses.isEmpty());
     }
 
-    /** The Raft ID of this server, valid while its disk exists. */
+    /** Returns this server's Raft ID, which lasts as long as its database. */
     public String raftId() {
         return raftId;
     }
 
-    /** Id of the cluster that it belongs to or has promised to found; empty text before. */
+    /**
+     * Returns the ID of the cluster that this server belongs to or has voted to bootstrap, or an
+     * empty string if there is none.
+     */
     public String clusterId() {
         return clusterId;
     }
 
-    /** Raft ids of the voters that it founds the cluster with; empty when it joined later. */
+    /**
+     * Returns the Raft IDs of the initial voters in this server's bootstrap vote, or an empty list
+     * if it has not bootstrapped its current cluster.
+     */
     public List<String> founders() {
         return founders;
     }
 
-    /** True when it has taken part: the log knows the members better than anybody. */
+    /**
+     * Returns whether this server has log entries or a snapshot, which then determine the Raft
+     * configuration.
+     */
     public boolean hasHistory() {
         return !log.isEmpty() || snapshots.newest() != null;
     }
 
-    /** True when it has taken part and knows other servers of its cluster. */
+    /**
+     * Returns whether this server has Raft data and has stored the address of at least one other
+     * server.
+     */
     public boolean hasPeers() {
         return hasHistory() && !row(ADDRESSES).isEmpty();
     }
 
     /**
-     * Binds this server to a cluster, durably.
+     * Durably assigns this server to a cluster.
      *
-     * @param voters that found it; empty when the cluster exists and will take this server in
+     * @param voters the Raft IDs of the initial voters, or an empty list when joining an existing
+     *     cluster
      */
     public void bind(String cluster, List<String> voters) {
         log.writeMeta(Map.of(CLUSTER_ID, cluster, FOUNDERS, String.join(",", voters)));
@@ -187,14 +211,14 @@ public final class RaftStorage {
         return row(COPIES).lines().collect(Collectors.toSet());
     }
 
-    /** Stores the IDs that {@link #copies} returns, durably. */
+    /** Durably stores the IDs that {@link #clonedClusterIds} returns. */
     public void setCopies(Set<String> clusterIds) {
         log.writeMeta(Map.of(COPIES, String.join("\n", clusterIds)));
     }
 
     /**
-     * * Makes this server the only voter of a new cluster, durably. It keeps its state and all
-     * entries of its log, also those that no quorum had acknowledged.
+     * Durably makes this server the only voter of a new cluster. The server keeps its state and all
+     * log entries, including uncommitted ones.
      */
     public void separate(String cluster) {
         var replaced = new LinkedHashSet<>(predecessors);
@@ -212,7 +236,9 @@ public final class RaftStorage {
         store.copies().sync();
     }
 
-    /** Where the other members were last, by raft id; a hint that may be out of date. */
+    /**
+     * Returns the last stored addresses of the other servers by Raft ID. They may be out of date.
+     */
     public SortedMap<String, InetSocketAddress> addresses() {
         SortedMap<String, InetSocketAddress> addresses = new TreeMap<>();
         for (String line : row(ADDRESSES).lines().toList()) {
@@ -223,8 +249,9 @@ public final class RaftStorage {
     }
 
     /**
-     * Durably stores the addresses of the other servers, so that they find each other immediately
-     * after a restart. Also rewrites the copies that the repair of a damaged database needs.
+     * Durably stores the addresses of the other servers, so that this server can reconnect
+     * immediately after a restart. Also rewrites the row backups that are needed to repair a
+     * damaged database.
      */
     public void keep(SortedMap<String, InetSocketAddress> addresses) {
         var lines = new StringBuilder();
@@ -237,23 +264,26 @@ public final class RaftStorage {
 
     /** Stops the process immediately with a message for the operator. */
     public void halt(String why) {
-        System.err.println("==> this server stops at once: " + why);
-        LOG.error("stopping at once: why=\"{}\"", why);
+        System.err.println("==> stopping server immediately: " + why);
+        LOG.error("stopping server immediately: reason=\"{}\"", why);
         store.stop(4);
     }
 
-    /** This server can't continue; the process ends with a message. */
+    /**
+     * Stops the process immediately after an unrecoverable error, and reports the reason and cause
+     * to the operator.
+     */
     public void halt(String why, Throwable cause) {
         String advice =
                 cause instanceof OutOfMemoryError
                         ? ": set " + HeapMonitor.setting(2 * HeapMonitor.ofProcess().max())
                         : "";
-        System.err.println("==> this server stops at once: " + why + ": " + cause + advice);
-        LOG.error("stopping at once: why=\"{}\"", why, cause);
+        System.err.println("==> stopping server immediately: " + why + ": " + cause + advice);
+        LOG.error("stopping server immediately: reason=\"{}\"", why, cause);
         store.stop(4);
     }
 
-    /** See {@link NodeStore#isStalled}. */
+    /** Returns whether a disk write is stalled; see {@link NodeStore#isStalled}. */
     public boolean isStalled() {
         return store.isStalled();
     }

@@ -16,17 +16,19 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
 /**
- * All of Raft's timers on three threads, one of which sends the heartbeats. The engine's own would
- * be four wheels that tick every millisecond and a pool of six threads. Those of elections have
- * {@link ElectionBackoff}: a leader that looks for its quorum later acknowledges nothing more for
- * it, and answers no more reads. For the same reason its look may be put off while the quorum is
- * silent for a moment only: the engine would depose it at once.
+ * A timer factory that runs all JRaft timers on three threads, one of which sends heartbeats.
+ * JRaft's default uses four timer wheels that tick every millisecond and a pool of six threads.
+ *
+ * <p>The election, vote and step-down timers are scaled by {@link ElectionBackoff}. The leader's
+ * quorum check can also be postponed, because JRaft would step down after even a brief loss of
+ * contact. Both delays are safe: a leader without a quorum cannot commit writes or serve consistent
+ * reads.
  */
 @SPI(name = "registry", priority = 100)
 public final class RaftTimers implements RaftTimerFactory {
     private static final Timer POOL =
             new DefaultTimer(2, "raft-timer-") {
-                /** The pool outlives every node of the process. */
+                /** Does nothing, because the pool is shared by all nodes in the process. */
                 @Override
                 public Set<Timeout> stop() {
                     return Set.of();
@@ -39,32 +41,29 @@ public final class RaftTimers implements RaftTimerFactory {
 
     private static final Map<String, ElectionBackoff> PATIENCE = new ConcurrentHashMap<>();
 
-    /** By the name of the node: whether a leader is to look for its quorum now. */
+    /** The conditions under which a leader's quorum check may run, by node name. */
     private static final Map<String, BooleanSupplier> LOOKS = new ConcurrentHashMap<>();
 
     /**
-     * Delays the quorum checks of the node {@code name} for as long as the function returns true.
-     * To be called before the node is created.
+     * Registers a condition that postpones a node's quorum check for as long as it returns false.
+     * Call this before the node starts.
      */
     static void lookForQuorum(String name, BooleanSupplier isTime) {
         LOOKS.put(name, isTime);
     }
 
-    /** The node has ended. */
+    /** Removes the state of a node that has stopped. */
     static void forget(String name) {
         LOOKS.remove(name);
         PATIENCE.remove(name);
     }
 
-    /**
-     * How busy the machines seem to the node {@code name}: all times after which it misses others
-     * are this many times as long as planned.
-     */
+    /** Returns the node's current multiplier for election and step-down timeouts. */
     static int factor(String name) {
         return patience(name).factor(System.nanoTime());
     }
 
-    /** Some node has missed the leader. */
+    /** Records that the node has entered a new term. */
     static void termBegins(String name) {
         patience(name).begins(System.nanoTime());
     }
@@ -73,7 +72,10 @@ public final class RaftTimers implements RaftTimerFactory {
         return PATIENCE.computeIfAbsent(node(name), first -> new ElectionBackoff());
     }
 
-    /** The engine calls its timers {@code JRaft-VoteTimer-NODE} and the like. */
+    /**
+     * Extracts the node name from a timer name such as {@code JRaft-VoteTimer-NODE}. Returns any
+     * other name unchanged.
+     */
     private static String node(String name) {
         int before = name.indexOf(BEFORE_NODE);
         return before < 0 ? name : name.substring(before + BEFORE_NODE.length());
@@ -122,13 +124,18 @@ public final class RaftTimers implements RaftTimerFactory {
     }
 
     /**
-     * @param runsWhenElectionFails whether an election has ended without a leader when it runs
-     * @param isTime false puts off what is due by another delay
+     * A timer whose delays are scaled by the election backoff.
+     *
+     * @param firesOnFailedElection whether an expiry means that an election ended without a leader
+     * @param shouldRun a condition that postpones the task by another delay if it returns false
      */
     private record BackoffTimer(
             ElectionBackoff backoff, boolean runsWhenElectionFails, BooleanSupplier isTime)
             implements Timer {
-        /** Like one that is running, a timeout that was put off can't be cancelled. */
+        /**
+         * Schedules a task. Once the task has been postponed, the returned handle can no longer
+         * cancel it.
+         */
         @Override
         public Timeout newTimeout(TimerTask task, long delay, TimeUnit unit) {
             long begun = System.nanoTime();
@@ -161,7 +168,10 @@ public final class RaftTimers implements RaftTimerFactory {
             super(1, "raft-heartbeat-");
         }
 
-        /** Up to a quarter earlier or later, so that those to several followers go together. */
+        /**
+         * Schedules a command up to 25% earlier or later than requested, so that heartbeats to
+         * several followers are sent together.
+         */
         @Override
         public ScheduledFuture<?> schedule(Runnable command, long delay, TimeUnit unit) {
             long nanos = unit.toNanos(delay);

@@ -14,7 +14,10 @@ import java.nio.file.StandardOpenOption;
 import org.apache.commons.io.function.IOFunction;
 import org.jspecify.annotations.Nullable;
 
-/** Fetches a peer's snapshot, on a thread of its own; what came is verified before it counts. */
+/**
+ * A download of a peer's snapshot that runs on a dedicated thread. The file is synced and verified
+ * before it is installed.
+ */
 final class SnapshotDownloader extends SnapshotCopier {
     private final String uri;
     private final SnapshotCopierOptions options;
@@ -30,7 +33,7 @@ final class SnapshotDownloader extends SnapshotCopier {
             SnapshotCopierOptions options,
             Path file,
             IOFunction<Path, SnapshotReader> taker) {
-        // The engine wants a port behind the Raft ID.
+        // JRaft requires a port after the Raft ID.
         this.uri = uri.replaceFirst("/([0-9]+)$", ":" + JraftNode.NO_PORT + "/$1");
         this.options = options;
         this.file = file;
@@ -50,7 +53,7 @@ final class SnapshotDownloader extends SnapshotCopier {
         var peer = new RemoteFileCopier();
         try {
             if (!peer.init(uri, null, options)) {
-                throw new IOException("no connection");
+                throw new IOException("no connection to the peer");
             }
             try (Session copy =
                     peer.startCopyToFile("snapshot", file.toString(), new CopyOptions())) {
@@ -64,7 +67,7 @@ final class SnapshotDownloader extends SnapshotCopier {
             }
             reader = taker.apply(file);
         } catch (IOException | InterruptedException | RuntimeException e) {
-            setError(RaftError.EINTERNAL, "fetching a snapshot failed: %s", e);
+            setError(RaftError.EINTERNAL, "failed to download snapshot: %s", e);
         }
     }
 

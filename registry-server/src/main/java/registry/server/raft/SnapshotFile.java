@@ -23,8 +23,8 @@ import org.apache.commons.io.input.BoundedInputStream;
 import registry.common.util.ByteArrays;
 
 /**
- * One snapshot in one file: magic, length of the metadata, the metadata (last index, members), the
- * state, and the crc32c of everything before it.
+ * The file format of a Raft snapshot: a magic number, the metadata length, the metadata (last
+ * index, term and Raft configuration), the state, and a CRC32C of all preceding bytes.
  */
 public final class SnapshotFile {
     private static final byte[] MAGIC = {'r', 'e', 'g', 's', 'n', 'a', 'p', 1};
@@ -35,7 +35,8 @@ public final class SnapshotFile {
     private SnapshotFile() {}
 
     /**
-     * Writes and syncs the file; the caller renames it and syncs the directory. Returns its length.
+     * Writes and syncs a snapshot file, and returns its size in bytes. The caller must rename the
+     * file and sync the directory.
      */
     static long write(Path file, SnapshotMeta meta, StateMachine.Snapshot state)
             throws IOException {
@@ -64,9 +65,9 @@ public final class SnapshotFile {
     }
 
     /**
-     * The metadata of a file, after every byte was read and verified.
+     * Verifies the checksum of an entire file and returns its metadata.
      *
-     * @throws IOException with what is wrong with the file
+     * @throws IOException if the file is unreadable or damaged
      */
     static SnapshotMeta verify(Path file) throws IOException {
         CRC32C checksum = new CRC32C();
@@ -74,7 +75,7 @@ public final class SnapshotFile {
             var covered = new CheckedInputStream(withoutChecksum(file, in), checksum);
             covered.transferTo(OutputStream.nullOutputStream());
             if (!Arrays.equals(in.readAllBytes(), ByteArrays.of((int) checksum.getValue()))) {
-                throw new IOException("its checksum does not hold");
+                throw new IOException("checksum mismatch");
             }
         }
         try (var in = new DataInputStream(new BufferedInputStream(Files.newInputStream(file)))) {
@@ -82,7 +83,10 @@ public final class SnapshotFile {
         }
     }
 
-    /** Whether this is a server's own snapshot, and no archive for users. */
+    /**
+     * Returns whether a file starts with the magic number of a Raft snapshot. Returns false for an
+     * archive created by {@code registry snapshot save}.
+     */
     public static boolean isAt(Path file) throws IOException {
         if (!Files.isRegularFile(file)) {
             return false;
@@ -92,7 +96,7 @@ public final class SnapshotFile {
         }
     }
 
-    /** The newest whole snapshot of the server that uses, or has used, a data directory. */
+    /** Returns the newest valid snapshot in a data directory, or empty if there is none. */
     public static Optional<Path> newest(Path dataDir) throws IOException {
         Path dir = dataDir.resolve(RaftSnapshotStore.DIRECTORY);
         if (Files.isDirectory(dir)) {
@@ -101,20 +105,23 @@ public final class SnapshotFile {
                     verify(file);
                     return Optional.of(file);
                 } catch (IOException damaged) {
-                    // An older one may do.
+                    // Try the next older snapshot.
                 }
             }
         }
         return Optional.empty();
     }
 
-    /** Reads the state in a file once all of the file was read and found good. */
+    /** Verifies a snapshot file and then opens a stream of the state that it contains. */
     public static InputStream openVerified(Path file) throws IOException {
         verify(file);
         return openState(file);
     }
 
-    /** The state in a file, positioned behind the meta data; ends where the state ends. */
+    /**
+     * Opens a stream of the state in a snapshot file, without the metadata and the checksum. Does
+     * not verify the checksum.
+     */
     static InputStream openState(Path file) throws IOException {
         InputStream state = withoutChecksum(file, Files.newInputStream(file));
         InputStream in = new BufferedInputStream(state, BUFFER_BYTES);
@@ -135,17 +142,17 @@ public final class SnapshotFile {
     private static SnapshotMeta readMeta(DataInputStream in) throws IOException {
         byte[] magic = in.readNBytes(MAGIC.length);
         if (!Arrays.equals(magic, MAGIC)) {
-            throw new IOException("it is not a snapshot of a version that this program reads");
+            throw new IOException("not a snapshot file, or an unsupported snapshot version");
         }
         int length = in.readInt();
         if (length < 0 || length > MAX_META_BYTES) {
-            throw new IOException("its meta data would be " + length + " bytes long");
+            throw new IOException("invalid snapshot metadata length: " + length);
         }
         byte[] meta = in.readNBytes(length);
         try {
             return SnapshotMeta.parseFrom(meta);
         } catch (InvalidProtocolBufferException e) {
-            throw new IOException("its meta data can't be read", e);
+            throw new IOException("failed to parse snapshot metadata", e);
         }
     }
 }

@@ -3,15 +3,21 @@ package registry.server.raft;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Decides when a snapshot is taken, by the bytes of the commands since the last one. */
+/**
+ * The policy for when to take a snapshot, based on the total size of the commands applied since the
+ * last one.
+ */
 final class SnapshotPolicy {
-    /** Less than this in a second is quiet. */
+    /** The write rate, in bytes per second, below which the server counts as idle. */
     private static final long QUIET_BYTES = 512 << 10;
 
-    /** Commands that a restart applies in a moment: 1,000 registrations take it 0.1 s. */
+    /**
+     * The log size below which an early snapshot is not worthwhile. Replaying 1,000 registrations
+     * takes about 0.1 s.
+     */
     private static final long FEW_BYTES = 1 << 20;
 
-    /** Larger ones have a snapshot only after {@code snapshotBytes}. */
+    /** The snapshot size from which early snapshots are no longer taken. */
     private static final long SMALL_STATE_BYTES = 16 << 20;
 
     private final long snapshotBytes;
@@ -22,15 +28,18 @@ final class SnapshotPolicy {
     private long appliedASecondAgo;
 
     /**
-     * @param snapshotBytes {@code raft_snapshot_bytes}
-     * @param request called once when a snapshot is due, until it has {@link #ended}; must not wait
+     * Creates a policy.
+     *
+     * @param snapshotBytes the value of {@code raft_snapshot_bytes}
+     * @param request called when a snapshot is due, and not again until {@link
+     *     #onSnapshotFinished}; must not block
      */
     SnapshotPolicy(long snapshotBytes, Runnable request) {
         this.snapshotBytes = snapshotBytes;
         this.request = request;
     }
 
-    /** Bytes of the commands since the last snapshot. */
+    /** Returns the total size of the commands applied since the last snapshot. */
     long bytesSinceSnapshot() {
         return applied.get();
     }
@@ -39,18 +48,18 @@ final class SnapshotPolicy {
         applied.addAndGet(bytes);
     }
 
-    /** Requests a snapshot when there is enough new log. */
+    /** Requests a snapshot if enough log has accumulated. */
     void look() {
-        // A big state is worth more log: writing it must not become the main work.
+        // The threshold grows with the state, so that writing snapshots does not dominate the I/O.
         if (applied.get() >= Math.max(snapshotBytes, snapshotSize)) {
             requestOnce();
         }
     }
 
     /**
-     * To be called every second. A restart applies all commands since the last snapshot, which
-     * takes longer than to load a small state. So a small state gets its snapshot sooner, while few
-     * commands come.
+     * Requests an early snapshot if the state is small and the server is idle. This shortens
+     * restarts, because loading a small snapshot is faster than replaying the log. Call this every
+     * second.
      */
     void lookForQuiet() {
         long bytes = applied.get();
@@ -69,7 +78,7 @@ final class SnapshotPolicy {
         }
     }
 
-    /** A snapshot of the commands up to {@code covered} bytes is being written. */
+    /** Records the start of a snapshot that covers {@code coveredBytes} of the log. */
     void begun(long covered) {
         applied.addAndGet(-covered);
     }
@@ -78,13 +87,16 @@ final class SnapshotPolicy {
         snapshotSize = size;
     }
 
-    /** The state is that of a snapshot of this size. */
+    /** Records that the state was restored from a snapshot of {@code size} bytes. */
     void loaded(long size) {
         applied.set(0);
         snapshotSize = size;
     }
 
-    /** The requested snapshot has ended. After a failure the next command requests one again. */
+    /**
+     * Records that the requested snapshot has finished or was skipped. Unless it succeeded, the
+     * threshold is not checked again until the next command or idle check.
+     */
     void ended(boolean well) {
         requested.set(false);
         if (well) {

@@ -7,12 +7,13 @@ import java.util.function.Supplier;
 
 /**
  * An upper bound for the age of the local state: the time since the state was last known to contain
- * every acknowledged write. Thread-safe.
+ * every acknowledged write. This class is thread-safe.
  *
- * <p>A heartbeat is no proof of that. The follower may not have applied the committed entries, the
- * sender may have been deposed, and the heartbeat may have waited in a socket buffer while the
- * process was paused. A follower therefore runs a Raft ReadIndex request periodically. When the
- * request completes, the state is at least as new as the moment at which the request started.
+ * <p>A heartbeat does not prove that the state is current. The follower may not have applied the
+ * committed entries, the sender may have been deposed, and the heartbeat may have waited in a
+ * socket buffer while the process was paused. A follower therefore runs a Raft ReadIndex request
+ * periodically. When the request completes, the state contains every write that was acknowledged
+ * before the request started.
  */
 final class StateAge {
     private static final long REFRESH_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(400);

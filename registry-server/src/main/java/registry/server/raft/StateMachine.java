@@ -6,40 +6,45 @@ import java.io.OutputStream;
 import registry.server.state.FeatureLevels;
 
 /**
- * The state machine behind {@link Consensus}. One thread calls {@link #apply}, {@link #applied},
- * {@link #load} and {@link #snapshot}.
+ * The replicated state machine to which {@link Consensus} applies commands. A single thread calls
+ * {@link #apply}, {@link #onBatchApplied}, {@link #load} and {@link #snapshot}.
  */
 public interface StateMachine {
-    /** An immutable state that another thread writes while commands are applied. */
+    /**
+     * An immutable view of the state, which another thread can write while further commands are
+     * applied.
+     */
     interface Snapshot {
         void writeTo(OutputStream out) throws IOException;
     }
 
     /**
-     * Applies one committed command. Never throws because of the command's content: a refusal is a
-     * result (an {@link registry.api.ApiException} as a value), the same on all servers.
+     * Applies a committed command and returns its result, which must be the same on all servers. An
+     * invalid command must be rejected by returning an {@link registry.api.ApiException}, because a
+     * thrown exception stops the server.
      */
     Object apply(long index, byte[] command);
 
     /**
-     * All commands that are known to be committed were applied. Whoever waits for a change is woken
-     * now, and not by each command: a server that has missed thousands would answer its clients
-     * again and again meanwhile, and fall behind.
+     * Signals that a batch of committed commands has been applied. Blocking queries should be woken
+     * here rather than after each command. Otherwise a server that is catching up on thousands of
+     * commands would respond to its clients repeatedly and fall further behind.
      */
     default void applied() {}
 
-    /** The present state, by reference. */
+    /** Returns a view of the current state without copying it. */
     Snapshot snapshot();
 
-    /** Replaces the state by a snapshot whose checksum was verified. */
+    /** Replaces the state with the contents of a snapshot whose checksum has been verified. */
     void load(InputStream in) throws IOException;
 
     /**
-     * This server leads from now on, in {@code term}; called before any command of that term is
+     * Signals that this server has become the leader. Called before any command of {@code term} is
      * applied.
      */
     void leading(long term);
 
+    /** Signals that this server has lost leadership. */
     void following();
 
     /** Returns the highest feature level that this state machine can apply. */

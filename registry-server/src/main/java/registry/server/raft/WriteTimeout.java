@@ -66,7 +66,8 @@ public final class WriteTimeout {
                     result.completeExceptionally(timedOut());
                 }
             });
-            // Release before looking, so that a new write is either seen here or starts a thread.
+            // Clear the flag before checking for pending writes, so that a new write is either
+            // seen here or starts a new thread.
             checking.set(false);
         } while (!deadlines.isEmpty() && claimChecking());
     }

@@ -1,4 +1,7 @@
-/** Orders commands by Raft; independent of all features. */
+/**
+ * The Raft log and its JRaft integration. This package treats commands as opaque bytes and does not
+ * depend on any feature.
+ */
 @NullMarked
 package registry.server.raft;
 
