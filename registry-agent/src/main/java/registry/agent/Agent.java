@@ -258,7 +258,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         }
         Server server = cluster.server;
         if (server != null) {
-            server.consensus().handOver();
+            server.consensus().relinquishLeadership();
         }
         try {
             local.stopSync();
@@ -267,7 +267,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         }
         cluster.membership.leave();
         if (server != null) {
-            server.consensus().awaitRelease();
+            server.consensus().awaitRemoval();
         }
         closer.close(cluster.membership);
     }

@@ -87,7 +87,7 @@ final class SnapshotCommands {
     static void restore(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
         Path file = existing(flags);
         String report = "";
-        if (SnapshotFile.isAt(file)) {
+        if (SnapshotFile.isSnapshotFile(file)) {
             upload(agent, out -> convert(file, out));
         } else {
             report = restore(agent, file, flags);

@@ -116,11 +116,11 @@ public final class ClusterConsensus implements Consensus {
         this.monitor =
                 new ServerMonitor(
                         transport, config.datacenter(), config.nodeId(), changed::release);
-        this.succession = new Succession(disk.copies());
+        this.succession = new Succession(disk.clonedClusterIds());
         this.identity = identity(new TreeMap<>());
         Succession.requireNotReplaced(config.dataDir());
         PeersFile.apply(disk, config);
-        if (!disk.clusterId().isEmpty() && (disk.hasHistory() || disk.founders().isEmpty())) {
+        if (!disk.clusterId().isEmpty() && (disk.hasHistory() || disk.initialVoters().isEmpty())) {
             takePart();
         } else {
             bootstrap();
@@ -174,7 +174,7 @@ public final class ClusterConsensus implements Consensus {
     }
 
     private ServerMetadata facts() {
-        List<String> founders = disk.founders();
+        List<String> founders = disk.initialVoters();
         var vote = new BootstrapVote(founders.isEmpty() ? "" : disk.clusterId(), founders);
         String cluster = raft == null ? "" : disk.clusterId();
         return new ServerMetadata(disk.raftId(), cluster, config.options().bootstrapExpect(), vote);
@@ -187,7 +187,7 @@ public final class ClusterConsensus implements Consensus {
         if (stateMachine.requiredFeatureLevel() > FeatureLevels.BASE) {
             facts.put(REQUIRED_LEVEL, String.valueOf(stateMachine.requiredFeatureLevel()));
         }
-        Set<String> unreached = ofRaft(now -> now.members().unreached(), Set.of());
+        Set<String> unreached = ofRaft(now -> now.members().unreachableVoters(), Set.of());
         if (!unreached.isEmpty()) {
             facts.put(VoterManager.UNREACHED, String.join(",", new TreeSet<>(unreached)));
         }
@@ -291,7 +291,7 @@ public final class ClusterConsensus implements Consensus {
                         .filter(id -> !id.isEmpty())
                         .distinct()
                         .toList();
-        return clusters.size() == 1 && disk.founders().isEmpty()
+        return clusters.size() == 1 && disk.initialVoters().isEmpty()
                 ? Optional.of(clusters.getFirst())
                 : Optional.empty();
     }
@@ -352,7 +352,7 @@ public final class ClusterConsensus implements Consensus {
             log.warn(
                     "peers.json was applied to a copy of a server's disk; neither cluster replaces the other: other_cluster_ids={}",
                     succession.copies());
-            disk.setCopies(succession.copies());
+            disk.setClonedClusterIds(succession.copies());
         }
         if (successor.isPresent()) {
             disk.halt(Succession.markReplaced(config.dataDir(), successor.get()));
@@ -463,7 +463,7 @@ public final class ClusterConsensus implements Consensus {
     }
 
     @Override
-    public void handOver() {
+    public void relinquishLeadership() {
         JraftNode leading = raft;
         if (leading != null) {
             voters.handOver(leading);
@@ -471,7 +471,7 @@ public final class ClusterConsensus implements Consensus {
     }
 
     @Override
-    public void awaitRelease() {
+    public void awaitRemoval() {
         JraftNode leaving = raft;
         if (leaving != null) {
             voters.awaitRelease(leaving);
@@ -525,8 +525,8 @@ public final class ClusterConsensus implements Consensus {
     }
 
     @Override
-    public Set<String> unreached() {
-        return ofRaft(now -> now.members().unreached(), Set.<String>of()).stream()
+    public Set<String> unreachableVoters() {
+        return ofRaft(now -> now.members().unreachableVoters(), Set.<String>of()).stream()
                 .map(raftId -> directory.named(raftId).address())
                 .collect(Collectors.toSet());
     }

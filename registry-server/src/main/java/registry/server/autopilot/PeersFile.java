@@ -46,7 +46,7 @@ final class PeersFile {
                             .formatted(file));
         }
         String before = disk.clusterId();
-        disk.separate(UUID.randomUUID().toString());
+        disk.recoverAsSoleVoter(UUID.randomUUID().toString());
         Files.delete(file);
         log.warn(
                 "this server goes on alone, as {} asked: cluster_id={} before={}",

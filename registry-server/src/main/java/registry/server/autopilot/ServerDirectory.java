@@ -228,7 +228,7 @@ final class ServerDirectory {
                     Thread.ofPlatform()
                             .daemon()
                             .name("peer-addresses")
-                            .start(() -> disk.keep(found));
+                            .start(() -> disk.saveAddresses(found));
         }
     }
 

@@ -96,7 +96,7 @@ public final class ServerHealthMonitor {
                         && member.state() == MembershipView.State.ALIVE
                         && !member.facts().containsKey(MembershipView.DISK_STALLED)
                         && (peer.leader()
-                                || each.answers()
+                                || each.responsive()
                                         && each.lastContactMillis()
                                                 <= config.lastContactThreshold().toMillis()
                                         && each.lastIndex() + config.maxTrailingLogs()

@@ -102,7 +102,7 @@ final class VoterManager {
      * Another server leads then, if it reaches a quorum without this one.
      */
     private void handOverIfUnreached(JraftNode leading) {
-        if (!leading.members().reachedBy().isEmpty()) {
+        if (!leading.members().votersWithIncomingConnection().isEmpty()) {
             keepFor(UNREACHED_SECONDS);
         } else if (System.nanoTime() - handOverAt > 0
                 && transferToSome(leading, other -> reachesQuorum(other, ids(leading, true)))) {
@@ -190,7 +190,8 @@ final class VoterManager {
         }
         VoterChangePlanner group = group(leading, readyFor);
         List<MemberChange> changes =
-                group.next(candidates(leading, group), disk.clusterId(), RaftStorage::isOf);
+                group.next(
+                        candidates(leading, group), disk.clusterId(), RaftStorage::belongsToNode);
         for (MemberChange change : changes) {
             if (change instanceof MemberChange.AddVoter promoted) {
                 leading.members().change(new MemberChange.RemoveLearner(promoted.raftId()));
@@ -239,7 +240,7 @@ final class VoterManager {
                 ids(leading, true),
                 leading.members().aliveVoters(),
                 leading.members().leaving(),
-                leading.members().silentVoters(),
+                leading.members().timeSinceLastContact(),
                 ids(leading, false),
                 ready,
                 autopilot,
@@ -319,7 +320,7 @@ final class VoterManager {
     }
 
     void awaitRelease(JraftNode leaving) {
-        leaving.members().sayLeaving();
+        leaving.members().announceLeave();
         await(() -> {
             Set<String> voters = ids(leaving, true);
             return !voters.contains(disk.raftId()) || voters.size() == 1;

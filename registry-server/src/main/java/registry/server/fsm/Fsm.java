@@ -117,7 +117,7 @@ public final class Fsm implements StateMachine {
     }
 
     @Override
-    public void applied() {
+    public void onBatchApplied() {
         store.wake();
     }
 
@@ -231,14 +231,14 @@ public final class Fsm implements StateMachine {
     }
 
     @Override
-    public void leading(long term) {
+    public void onLeadershipAcquired(long term) {
         leadership = new Leadership(term, store.current().time(), nanoTime.getAsLong());
         lastApplied = new Applied(store.current().index(), time());
         roleChanged.run();
     }
 
     @Override
-    public void following() {
+    public void onLeadershipLost() {
         leadership = null;
         lastApplied = null;
         roleChanged.run();

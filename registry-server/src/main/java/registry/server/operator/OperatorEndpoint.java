@@ -122,8 +122,11 @@ public record OperatorEndpoint(
                     byId ? "id" : "address", byId ? id : address);
         }
         Consensus.FollowerProgress peer =
-                named.stream().filter(each -> !each.answers()).findFirst().orElse(named.getFirst());
-        if (peer.answers() && isAlive(peer)) {
+                named.stream()
+                        .filter(each -> !each.responsive())
+                        .findFirst()
+                        .orElse(named.getFirst());
+        if (peer.responsive() && isAlive(peer)) {
             throw ApiException.refused(
                     "server \"%s\" is alive and would be taken in again: run \"leave\" on it",
                     peer.peer().node());

@@ -38,7 +38,7 @@ public interface Consensus extends AutoCloseable {
     record FollowerProgress(
             String raftId,
             Peer peer,
-            boolean answers,
+            boolean responsive,
             long lastContactMillis,
             long lastTerm,
             long lastIndex) {}
@@ -127,7 +127,7 @@ public interface Consensus extends AutoCloseable {
     }
 
     /** Returns the RPC addresses of the voters to which this server has no connection. */
-    default Set<String> unreached() {
+    default Set<String> unreachableVoters() {
         return Set.of();
     }
 
@@ -164,13 +164,13 @@ public interface Consensus extends AutoCloseable {
      * Transfers leadership, if this server has it, in preparation for a graceful leave. Blocks for
      * up to five seconds until another server is the leader.
      */
-    default void handOver() {}
+    default void relinquishLeadership() {}
 
     /**
      * Notifies the other servers that this server is leaving, and waits up to five seconds to be
      * removed as a voter. Call this after announcing the leave in gossip.
      */
-    default void awaitRelease() {}
+    default void awaitRemoval() {}
 
     /**
      * Returns the Raft statistics for {@code registry info}, such as {@code commit_index}, {@code

@@ -14,65 +14,65 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
  * <p>All timestamps are {@link System#nanoTime} values. This class is thread-safe.
  */
 final class ElectionBackoff {
-    private static final int MOST_DOUBLINGS = 4;
-    private static final long QUIET_NANOS = 5_000_000_000L;
+    private static final int MAX_DOUBLINGS = 4;
+    private static final long DECAY_INTERVAL_NANOS = 5_000_000_000L;
 
     /**
      * A new term this soon after the previous one suggests that the leader was slow rather than
      * down.
      */
-    private static final long REPEATED_NANOS = 30_000_000_000L;
+    private static final long REPEATED_ELECTION_WINDOW_NANOS = 30_000_000_000L;
 
     /** The timer delay that is tolerated, given the minimum election timeout of 300 ms. */
-    private static final long LATE_NANOS = 200_000_000;
+    private static final long TIMER_DELAY_THRESHOLD_NANOS = 200_000_000;
 
     @GuardedBy("this")
     private int doublings;
 
     @GuardedBy("this")
-    private long lastTrouble;
+    private long lastBackoffNanos;
 
     @GuardedBy("this")
-    private boolean hasBegun;
+    private boolean hasPreviousTerm;
 
     @GuardedBy("this")
-    private long lastBegun;
+    private long lastTermStartNanos;
 
     /** Records the start of a new term. */
-    synchronized void begins(long now) {
-        if (hasBegun && now - lastBegun < REPEATED_NANOS) {
-            trouble(present(now) + 1, now);
+    synchronized void onTermStarted(long now) {
+        if (hasPreviousTerm && now - lastTermStartNanos < REPEATED_ELECTION_WINDOW_NANOS) {
+            backOff(currentDoublings(now) + 1, now);
         }
-        hasBegun = true;
-        lastBegun = now;
+        hasPreviousTerm = true;
+        lastTermStartNanos = now;
     }
 
     /** Records an election that ended without a leader. */
-    synchronized void failed(long now) {
-        trouble(present(now) + 1, now);
-        hasBegun = false; // The next term only repeats this election.
+    synchronized void onElectionFailed(long now) {
+        backOff(currentDoublings(now) + 1, now);
+        hasPreviousTerm = false; // The next term only repeats this election.
     }
 
     /** Records that a timer fired {@code delayNanos} after its scheduled time. */
-    synchronized void ran(long late, long now) {
-        if (late > LATE_NANOS) {
-            trouble(Math.max(1, present(now)), now);
+    synchronized void onTimerFired(long delayNanos, long now) {
+        if (delayNanos > TIMER_DELAY_THRESHOLD_NANOS) {
+            backOff(Math.max(1, currentDoublings(now)), now);
         }
     }
 
     @GuardedBy("this")
-    private void trouble(int doublings, long now) {
-        this.doublings = Math.min(MOST_DOUBLINGS, doublings);
-        lastTrouble = now;
+    private void backOff(int doublings, long now) {
+        this.doublings = Math.min(MAX_DOUBLINGS, doublings);
+        lastBackoffNanos = now;
     }
 
     /** Returns the current multiplier for election timeouts, from 1 to 16. */
     synchronized int factor(long now) {
-        return 1 << present(now);
+        return 1 << currentDoublings(now);
     }
 
     @GuardedBy("this")
-    private int present(long now) {
-        return (int) Math.max(0, doublings - (now - lastTrouble) / QUIET_NANOS);
+    private int currentDoublings(long now) {
+        return (int) Math.max(0, doublings - (now - lastBackoffNanos) / DECAY_INTERVAL_NANOS);
     }
 }

@@ -23,7 +23,7 @@ final class HardState implements RaftMetaStorage {
 
     private final NodeStore store;
     private volatile long term;
-    private volatile long termBegun = System.nanoTime();
+    private volatile long termStartNanos = System.nanoTime();
     private volatile PeerId vote = PeerId.emptyPeer();
     private volatile Runnable onTerm = () -> {};
     private volatile Runnable onElection = () -> {};
@@ -48,13 +48,13 @@ final class HardState implements RaftMetaStorage {
     }
 
     /** Sets the listener that runs when this server enters a new term. */
-    void onTerm(Runnable begun) {
-        onTerm = begun;
+    void onTerm(Runnable listener) {
+        onTerm = listener;
     }
 
     /** Sets the listener that runs when this server becomes a candidate. */
-    void onElection(Runnable started) {
-        onElection = started;
+    void onElection(Runnable listener) {
+        onElection = listener;
     }
 
     @Override
@@ -81,7 +81,7 @@ final class HardState implements RaftMetaStorage {
      * later.
      */
     long millisInTerm() {
-        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - termBegun);
+        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - termStartNanos);
     }
 
     @Override
@@ -101,15 +101,15 @@ final class HardState implements RaftMetaStorage {
         store.put(NodeStore.META, KEY, ByteArrays.of(newTerm, name), true);
         // JRaft stores a new term before it votes for another server in that term. A new term that
         // arrives with a vote therefore means that this server is a candidate.
-        boolean isNew = newTerm > term;
+        boolean isNewTerm = newTerm > term;
         term = newTerm;
         vote = peer.copy();
-        if (isNew) {
-            termBegun = System.nanoTime();
+        if (isNewTerm) {
+            termStartNanos = System.nanoTime();
             LOG.debug("entering new term: term={}", newTerm);
             onTerm.run();
         }
-        if (isNew && !peer.isEmpty()) {
+        if (isNewTerm && !peer.isEmpty()) {
             LOG.debug("entering candidate state: term={}", newTerm);
             onElection.run();
         } else if (!peer.isEmpty()) {

@@ -56,19 +56,19 @@ public final class JraftNode implements AutoCloseable {
     /** A placeholder for the port that JRaft requires. Peers are identified by Raft ID alone. */
     static final int NO_PORT = 1;
 
-    private static final long QUEUE_BYTES = 32L << 20;
-    private static final int LARGE_BYTES = 256 << 10;
-    private static final int LARGE_QUEUE_BYTES = 4 << 20;
-    private static final long CLOSE_SNAPSHOT_BYTES = 256 << 10;
-    private static final int CLOSE_SECONDS = 30;
+    private static final long MAX_PENDING_BYTES = 32L << 20;
+    private static final int LARGE_COMMAND_BYTES = 256 << 10;
+    private static final int MAX_PENDING_LARGE_BYTES = 4 << 20;
+    private static final long SHUTDOWN_SNAPSHOT_THRESHOLD_BYTES = 256 << 10;
+    private static final int SHUTDOWN_SNAPSHOT_TIMEOUT_SECONDS = 30;
 
     private final ServerConfig config;
-    private final RaftStorage disk;
-    private final RaftLog store;
-    private final JraftServices parts;
-    private final List<PeerId> founders = new ArrayList<>();
+    private final RaftStorage storage;
+    private final RaftLog raftLog;
+    private final JraftServices services;
+    private final List<PeerId> initialVoters = new ArrayList<>();
     private final RaftSnapshotStore snapshots;
-    private final JraftStateMachine machine;
+    private final JraftStateMachine fsm;
     private final SnapshotPolicy snapshotPolicy;
     private final PeerId self;
     private final RaftNode node;
@@ -77,14 +77,14 @@ public final class JraftNode implements AutoCloseable {
             Executors.newSingleThreadExecutor(
                     Thread.ofPlatform().daemon().name("raft-snapshot").factory());
     private final StateAge stateAge = new StateAge(this::readIndex);
-    private final AtomicInteger pending = new AtomicInteger();
+    private final AtomicInteger pendingCommands = new AtomicInteger();
     private final AtomicLong pendingBytes = new AtomicLong();
 
     /**
      * The remaining byte budget for large commands in the log queue. Heartbeats share connections
      * with log entries, so a long queue would delay them and cause an election.
      */
-    private final Semaphore large = new Semaphore(LARGE_QUEUE_BYTES, true);
+    private final Semaphore largeCommandPermits = new Semaphore(MAX_PENDING_LARGE_BYTES, true);
 
     private volatile boolean closed;
 
@@ -97,58 +97,63 @@ public final class JraftNode implements AutoCloseable {
      * @throws IOException if JRaft fails to start
      */
     public JraftNode(
-            RaftStorage disk,
+            RaftStorage storage,
             ServerConfig config,
             StateMachine stateMachine,
-            BiConsumer<String, Throwable> fatal,
+            BiConsumer<String, Throwable> onFatalError,
             Transport transport,
             Function<String, @Nullable InetSocketAddress> addresses,
             RaftListener listener)
             throws IOException {
         this.config = config;
-        this.disk = disk;
-        this.self = new PeerId(disk.raftId(), NO_PORT);
+        this.storage = storage;
+        this.self = new PeerId(storage.raftId(), NO_PORT);
         this.node = new RaftNode(JraftOptions.GROUP, self);
         var connections =
                 new RaftConnections(
-                        disk.raftId(), stateMachine.supportedFeatureLevel(), transport, addresses);
-        this.parts = new JraftServices(disk, connections);
-        disk.founders().forEach(founder -> founders.add(new PeerId(founder, NO_PORT)));
-        connections.connectOnly(Set.copyOf(disk.founders()));
-        this.store = disk.log();
-        this.snapshots = disk.snapshots();
-        this.members = new RaftMembers(config, node, self, parts, listener);
+                        storage.raftId(),
+                        stateMachine.supportedFeatureLevel(),
+                        transport,
+                        addresses);
+        this.services = new JraftServices(storage, connections);
+        storage.initialVoters().forEach(voter -> initialVoters.add(new PeerId(voter, NO_PORT)));
+        connections.connectOnly(Set.copyOf(storage.initialVoters()));
+        this.raftLog = storage.log();
+        this.snapshots = storage.snapshots();
+        this.members = new RaftMembers(config, node, self, services, listener);
         this.snapshotPolicy =
-                new SnapshotPolicy(config.options().raftSnapshotBytes(), this::askSnapshot);
-        this.machine =
+                new SnapshotPolicy(config.options().raftSnapshotBytes(), this::requestSnapshot);
+        this.fsm =
                 new JraftStateMachine(
                         stateMachine,
                         snapshotThread,
                         snapshotPolicy,
                         () -> node.listPeers().size(),
-                        fatal,
+                        onFatalError,
                         listener);
-        disk.hardState().onTerm(() -> RaftTimers.termBegins(node.getNodeId().toString()));
-        disk.hardState().onElection(listener::electionStarted);
+        storage.hardState().onTerm(() -> RaftTimers.onTermStarted(node.getNodeId().toString()));
+        storage.hardState().onElection(listener::electionStarted);
         NodeManager.getInstance().addAddress(self.getEndpoint());
         String name = node.getNodeId().toString();
-        RaftTimers.lookForQuorum(name, members::isTimeToLookForQuorum);
-        if (!node.init(JraftOptions.of(name, config, parts, founders, machine))) {
+        RaftTimers.setQuorumCheckCondition(name, members::shouldCheckQuorum);
+        if (!node.init(JraftOptions.of(name, config, services, initialVoters, fsm))) {
             close();
             throw new IOException(
                     "failed to start Raft; see the preceding log messages for the cause");
         }
         connections.onLeaderMessage(stateAge::refresh);
         connections.rejectRequestsWhile(node::isStalled);
-        parts.connections().engineRuns(true);
+        services.connections().setRaftRunning(true);
         LOG.debug(
                 "Raft started: raft_id={} state={} term={} last_log_index={}",
-                disk.raftId(),
+                storage.raftId(),
                 state(),
-                disk.hardState().getTerm(),
-                store.getLastLogIndex());
-        if (store.isEmpty() && founders.size() > 1 && founders.getFirst().equals(self)) {
-            Thread.ofVirtual().name("first-election").start(this::standFirst);
+                storage.hardState().getTerm(),
+                raftLog.getLastLogIndex());
+        if (raftLog.isEmpty()
+                && initialVoters.size() > 1
+                && initialVoters.getFirst().equals(self)) {
+            Thread.ofVirtual().name("first-election").start(this::startFirstElection);
         }
     }
 
@@ -157,19 +162,19 @@ public final class JraftNode implements AutoCloseable {
      * has no leader, so there is no need to wait for the election timeout. Runs only on the first
      * of the initial voters.
      */
-    private void standFirst() {
-        long end =
+    private void startFirstElection() {
+        long deadlineNanos =
                 System.nanoTime()
-                        + TimeUnit.MILLISECONDS.toNanos(JraftOptions.electionMillis(config));
-        while (!closed && System.nanoTime() - end < 0) {
+                        + TimeUnit.MILLISECONDS.toNanos(JraftOptions.electionTimeoutMillis(config));
+        while (!closed && System.nanoTime() - deadlineNanos < 0) {
             long connected =
-                    founders.stream()
+                    initialVoters.stream()
                             .filter(peer ->
                                     peer.equals(self)
-                                            || parts.connections().isConnected(peer.getIp()))
+                                            || services.connections().isConnected(peer.getIp()))
                             .count();
-            if (connected > founders.size() / 2) {
-                members.standNow();
+            if (connected > initialVoters.size() / 2) {
+                members.startFirstElection();
                 return;
             }
             LockSupport.parkNanos(5_000_000);
@@ -193,16 +198,16 @@ public final class JraftNode implements AutoCloseable {
             return CompletableFuture.failedFuture(Proposal.tooLarge(bytes));
         }
         // Update both counters before the comparison, because decrementPending() decrements both.
-        int queuedCommands = pending.incrementAndGet();
+        int queuedCommands = pendingCommands.incrementAndGet();
         long queuedBytes = pendingBytes.addAndGet(bytes);
-        if (queuedCommands > JraftOptions.QUEUE || queuedBytes > QUEUE_BYTES) {
-            ended(bytes);
+        if (queuedCommands > JraftOptions.MAX_PENDING_COMMANDS || queuedBytes > MAX_PENDING_BYTES) {
+            decrementPending(bytes);
             return CompletableFuture.failedFuture(Proposal.overloaded());
         }
-        if (bytes >= LARGE_BYTES) {
-            large.acquireUninterruptibly(Math.min(bytes, LARGE_QUEUE_BYTES));
+        if (bytes >= LARGE_COMMAND_BYTES) {
+            largeCommandPermits.acquireUninterruptibly(Math.min(bytes, MAX_PENDING_LARGE_BYTES));
         }
-        Proposal proposal = new Proposal(bytes, this::left);
+        Proposal proposal = new Proposal(bytes, this::releaseQueueCapacity);
         try {
             node.apply(new Task(ByteBuffer.wrap(command), proposal));
         } catch (IllegalStateException shutDown) {
@@ -211,20 +216,20 @@ public final class JraftNode implements AutoCloseable {
         return proposal;
     }
 
-    private void left(int bytes) {
-        ended(bytes);
-        if (bytes >= LARGE_BYTES) {
-            large.release(Math.min(bytes, LARGE_QUEUE_BYTES));
+    private void releaseQueueCapacity(int bytes) {
+        decrementPending(bytes);
+        if (bytes >= LARGE_COMMAND_BYTES) {
+            largeCommandPermits.release(Math.min(bytes, MAX_PENDING_LARGE_BYTES));
         }
     }
 
-    private void ended(int bytes) {
-        pending.decrementAndGet();
+    private void decrementPending(int bytes) {
+        pendingCommands.decrementAndGet();
         pendingBytes.addAndGet(-bytes);
     }
 
     public CompletableFuture<Void> readIndex() {
-        if (isReadyLeader() && machine.isSoleVoter()) {
+        if (isReadyLeader() && fsm.isSoleVoter()) {
             // A sole voter has applied every acknowledged command, and no other server can be the
             // leader.
             return CompletableFuture.completedFuture(null);
@@ -255,14 +260,14 @@ public final class JraftNode implements AutoCloseable {
      * current term.
      */
     private boolean hasAppliedEarlierTerms() {
-        long term = machine.leadingTerm();
-        return term > 0 && term == disk.hardState().getTerm();
+        long term = fsm.leadingTerm();
+        return term > 0 && term == storage.hardState().getTerm();
     }
 
     public boolean isReadyLeader() {
         return hasAppliedEarlierTerms()
                 && node.isLeader(false)
-                && (machine.isSoleVoter() || members.hearsQuorum());
+                && (fsm.isSoleVoter() || members.hasQuorumContact());
     }
 
     /** Returns the age of the local state as described in {@link Consensus#lastContactMillis}. */
@@ -307,17 +312,17 @@ public final class JraftNode implements AutoCloseable {
         SortedMap<String, String> stats = new TreeMap<>();
         stats.put("applied_index", String.valueOf(appliedIndex()));
         stats.put("commit_index", String.valueOf(indexOrApplied(node::getLastCommittedIndex)));
-        stats.put("fsm_pending", String.valueOf(pending.get()));
+        stats.put("fsm_pending", String.valueOf(pendingCommands.get()));
         long lastContact = lastContactMillis();
         stats.put("last_contact", lastContact == Consensus.NEVER ? "never" : lastContact + "ms");
-        stats.put("last_log_index", String.valueOf(store.getLastLogIndex()));
-        stats.put("first_log_index", String.valueOf(store.getFirstLogIndex()));
+        stats.put("last_log_index", String.valueOf(raftLog.getLastLogIndex()));
+        stats.put("first_log_index", String.valueOf(raftLog.getFirstLogIndex()));
         stats.put("last_snapshot_index", String.valueOf(snapshotIndex()));
         stats.put("num_peers", String.valueOf(members.peers().size() - 1));
-        stats.put("raft_id", disk.raftId());
-        stats.put("cluster_id", disk.clusterId());
+        stats.put("raft_id", storage.raftId());
+        stats.put("cluster_id", storage.clusterId());
         stats.put("state", state());
-        stats.put("term", String.valueOf(disk.hardState().getTerm()));
+        stats.put("term", String.valueOf(storage.hardState().getTerm()));
         return stats;
     }
 
@@ -336,11 +341,11 @@ public final class JraftNode implements AutoCloseable {
 
     /** Returns an index from JRaft, or that of the last applied command if it is unavailable. */
     private long indexOrApplied(Supplier<Long> index) {
-        return node.query(index, machine.appliedIndex());
+        return node.query(index, fsm.appliedIndex());
     }
 
     private long snapshotIndex() {
-        RaftSnapshotStore.Saved newest = snapshots.newest();
+        RaftSnapshotStore.StoredSnapshot newest = snapshots.newest();
         return newest == null ? 0 : newest.index();
     }
 
@@ -348,7 +353,7 @@ public final class JraftNode implements AutoCloseable {
     public void maintain() {
         if (!closed) {
             markCurrentIfLeader();
-            snapshotPolicy.lookForQuiet();
+            snapshotPolicy.requestIfIdle();
         }
     }
 
@@ -356,9 +361,9 @@ public final class JraftNode implements AutoCloseable {
      * Takes a snapshot on the snapshot thread. The caller may be the state machine thread, which
      * would deadlock if it waited for room in its own queue.
      */
-    private void askSnapshot() {
+    private void requestSnapshot() {
         snapshotThread.execute(() -> {
-            awaitEngineKnowsWhatWasApplied();
+            awaitAppliedIndex();
             takeSnapshot();
         });
     }
@@ -367,9 +372,9 @@ public final class JraftNode implements AutoCloseable {
      * Waits until JRaft's applied index has caught up with the state machine. Otherwise JRaft could
      * skip the snapshot because it sees no new entries.
      */
-    private void awaitEngineKnowsWhatWasApplied() {
-        long asked = machine.appliedIndex();
-        while (appliedIndex() < asked) {
+    private void awaitAppliedIndex() {
+        long targetIndex = fsm.appliedIndex();
+        while (appliedIndex() < targetIndex) {
             LockSupport.parkNanos(100_000);
         }
     }
@@ -380,7 +385,7 @@ public final class JraftNode implements AutoCloseable {
      */
     private CompletableFuture<@Nullable Void> takeSnapshot() {
         if (appliedIndex() <= snapshotIndex()) {
-            snapshotPolicy.ended(false);
+            snapshotPolicy.onSnapshotFinished(false);
             return CompletableFuture.completedFuture(null);
         }
         CompletableFuture<@Nullable Void> taken = new CompletableFuture<>();
@@ -388,7 +393,7 @@ public final class JraftNode implements AutoCloseable {
             if (!status.isOk() && !closed) {
                 LOG.warn("failed to take snapshot: status=\"{}\"", status);
             }
-            snapshotPolicy.ended(status.isOk());
+            snapshotPolicy.onSnapshotFinished(status.isOk());
             taken.complete(null);
         });
         return taken;
@@ -401,10 +406,12 @@ public final class JraftNode implements AutoCloseable {
         }
         closed = true;
         if (node.getNodeState().isActive()
-                && snapshotPolicy.bytesSinceSnapshot() >= CLOSE_SNAPSHOT_BYTES) {
-            takeSnapshot().completeOnTimeout(null, CLOSE_SECONDS, TimeUnit.SECONDS).join();
+                && snapshotPolicy.bytesSinceSnapshot() >= SHUTDOWN_SNAPSHOT_THRESHOLD_BYTES) {
+            takeSnapshot()
+                    .completeOnTimeout(null, SHUTDOWN_SNAPSHOT_TIMEOUT_SECONDS, TimeUnit.SECONDS)
+                    .join();
         }
-        parts.connections().engineRuns(false);
+        services.connections().setRaftRunning(false);
         node.shutdown();
         try {
             node.join();
@@ -412,9 +419,9 @@ public final class JraftNode implements AutoCloseable {
             Thread.currentThread().interrupt();
         }
         NodeManager.getInstance().removeAddress(self.getEndpoint());
-        RaftTimers.forget(node.getNodeId().toString());
-        parts.connections().close();
+        RaftTimers.unregister(node.getNodeId().toString());
+        services.connections().close();
         snapshotThread.close();
-        LOG.debug("Raft stopped: raft_id={}", disk.raftId());
+        LOG.debug("Raft stopped: raft_id={}", storage.raftId());
     }
 }

@@ -18,16 +18,16 @@ final class JraftOptions {
     static final String GROUP = "registry";
 
     /** The maximum number of commands that are proposed but not yet applied. */
-    static final int QUEUE = 4096;
+    static final int MAX_PENDING_COMMANDS = 4096;
 
     /**
      * The maximum number of entries by which a learner may trail the leader when it is promoted.
      * Also used as JRaft's catch-up margin.
      */
-    static final int CAUGHT_UP_ENTRIES = 1000;
+    static final int CATCH_UP_MARGIN_ENTRIES = 1000;
 
-    private static final int MIN_ELECTION_MILLIS = 300;
-    private static final int MULTIPLIED_ELECTION_MILLIS = 100;
+    private static final int MIN_ELECTION_TIMEOUT_MILLIS = 300;
+    private static final int BASE_ELECTION_TIMEOUT_MILLIS = 100;
     private static final int HEARTBEATS_PER_TIMEOUT = 4;
 
     /**
@@ -36,15 +36,15 @@ final class JraftOptions {
      * meantime are batched into one request, one fsync and one response, so a higher limit would
      * add overhead without reducing latency.
      */
-    private static final int INFLIGHT_MESSAGES = 2;
+    private static final int MAX_INFLIGHT_MESSAGES = 2;
 
     static {
         // Loading NodeImpl installs a SIGUSR2 handler that dumps files into the working directory.
         // The JVM uses that signal internally, so restore the previous handler.
         try {
-            Object before = SignalHandler.replace("USR2", null);
+            Object previousHandler = SignalHandler.replace("USR2", null);
             Class.forName("com.alipay.sofa.jraft.core.NodeImpl");
-            SignalHandler.replace("USR2", before);
+            SignalHandler.replace("USR2", previousHandler);
         } catch (ReflectiveOperationException e) {
             throw new IllegalStateException("failed to load JRaft", e);
         }
@@ -74,17 +74,17 @@ final class JraftOptions {
      * Returns how long a follower waits without hearing from the leader before it starts an
      * election, excluding backoff and jitter.
      */
-    static int electionMillis(ServerConfig config) {
+    static int electionTimeoutMillis(ServerConfig config) {
         return Math.max(
-                MIN_ELECTION_MILLIS,
-                MULTIPLIED_ELECTION_MILLIS * config.options().raftMultiplier());
+                MIN_ELECTION_TIMEOUT_MILLIS,
+                BASE_ELECTION_TIMEOUT_MILLIS * config.options().raftMultiplier());
     }
 
     static NodeOptions of(
             String name,
             ServerConfig config,
-            JraftServices parts,
-            List<PeerId> founders,
+            JraftServices services,
+            List<PeerId> initialVoters,
             JraftStateMachine machine) {
         var options =
                 new NodeOptions() {
@@ -94,30 +94,30 @@ final class JraftOptions {
                         return super.getElectionTimeoutMs() * RaftTimers.factor(name);
                     }
                 };
-        int electionMillis = electionMillis(config);
-        options.setElectionTimeoutMs(electionMillis);
+        int timeoutMillis = electionTimeoutMillis(config);
+        options.setElectionTimeoutMs(timeoutMillis);
         options.setFsm(machine);
-        options.setServiceFactory(parts);
+        options.setServiceFactory(services);
         options.setLogUri("store");
         options.setRaftMetaUri("store");
         options.setSnapshotUri("snapshots");
         options.setSnapshotIntervalSecs(0);
-        options.setCatchupMargin(CAUGHT_UP_ENTRIES);
+        options.setCatchupMargin(CATCH_UP_MARGIN_ENTRIES);
         options.setDisableCli(true);
         options.setEnableMetrics(false);
         options.setRpcConnectTimeoutMs(100);
         options.setRpcProcessorThreadPoolSize(3);
         // JRaft ignores the initial configuration if the log or a snapshot already contains one.
-        options.setInitialConf(new Configuration(founders));
+        options.setInitialConf(new Configuration(initialVoters));
         RaftOptions raft = options.getRaftOptions();
-        raft.setMaxElectionDelayMs(electionMillis / 2);
+        raft.setMaxElectionDelayMs(timeoutMillis / 2);
         raft.setElectionHeartbeatFactor(HEARTBEATS_PER_TIMEOUT);
-        raft.setDisruptorBufferSize(QUEUE);
+        raft.setDisruptorBufferSize(MAX_PENDING_COMMANDS);
         raft.setApplyBatch(256);
         raft.setOpenStatistics(false);
         raft.setMaxByteCountPerRpc(1 << 20);
         // The in-flight requests to a peer must fit into the connection's send queue.
-        raft.setMaxReplicatorInflightMsgs(INFLIGHT_MESSAGES);
+        raft.setMaxReplicatorInflightMsgs(MAX_INFLIGHT_MESSAGES);
         return options;
     }
 }

@@ -45,8 +45,8 @@ public final class JraftRpcFactory implements RaftRpcFactory {
          */
         @Override
         public boolean init(RpcOptions options) {
-            var parts = (JraftServices) ((NodeOptions) options).getServiceFactory();
-            connections = parts.connections();
+            var services = (JraftServices) ((NodeOptions) options).getServiceFactory();
+            connections = services.connections();
             connections.register(Objects.requireNonNull(group));
             return true;
         }

@@ -10,20 +10,21 @@ import com.alipay.sofa.jraft.storage.RaftMetaStorage;
 import com.alipay.sofa.jraft.storage.SnapshotStorage;
 
 /** The storage implementations and peer connections that one JRaft node uses. */
-record JraftServices(RaftStorage disk, RaftConnections connections) implements JRaftServiceFactory {
+record JraftServices(RaftStorage storage, RaftConnections connections)
+        implements JRaftServiceFactory {
     @Override
     public LogStorage createLogStorage(String uri, RaftOptions options) {
-        return disk.log();
+        return storage.log();
     }
 
     @Override
     public SnapshotStorage createSnapshotStorage(NodeOptions options) {
-        return disk.snapshots();
+        return storage.snapshots();
     }
 
     @Override
     public RaftMetaStorage createRaftMetaStorage(String uri, RaftOptions options) {
-        return disk.hardState();
+        return storage.hardState();
     }
 
     @Override

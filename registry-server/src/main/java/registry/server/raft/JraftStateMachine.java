@@ -30,8 +30,8 @@ final class JraftStateMachine extends StateMachineAdapter {
     private final StateMachine stateMachine;
     private final Executor snapshotWriter;
     private final SnapshotPolicy snapshotPolicy;
-    private final IntSupplier voters;
-    private final BiConsumer<String, Throwable> fatal;
+    private final IntSupplier voterCount;
+    private final BiConsumer<String, Throwable> onFatalError;
     private final RaftListener listener;
     private volatile long leadingTerm;
     private volatile long appliedIndex;
@@ -47,14 +47,14 @@ final class JraftStateMachine extends StateMachineAdapter {
             StateMachine stateMachine,
             Executor snapshotWriter,
             SnapshotPolicy snapshotPolicy,
-            IntSupplier voters,
-            BiConsumer<String, Throwable> fatal,
+            IntSupplier voterCount,
+            BiConsumer<String, Throwable> onFatalError,
             RaftListener listener) {
         this.stateMachine = stateMachine;
         this.snapshotWriter = snapshotWriter;
         this.snapshotPolicy = snapshotPolicy;
-        this.voters = voters;
-        this.fatal = fatal;
+        this.voterCount = voterCount;
+        this.onFatalError = onFatalError;
         this.listener = listener;
     }
 
@@ -85,44 +85,45 @@ final class JraftStateMachine extends StateMachineAdapter {
 
     @Override
     public void onApply(Iterator entries) {
-        long committed = System.nanoTime();
+        long committedNanos = System.nanoTime();
         while (entries.hasNext()) {
             byte[] command = ByteArrays.rest(entries.getData().duplicate());
             Object result;
             try {
                 result = stateMachine.apply(entries.getIndex(), command);
             } catch (RuntimeException | Error e) {
-                fatal.accept("failed to apply Raft log entry " + entries.getIndex(), e);
+                onFatalError.accept("failed to apply Raft log entry " + entries.getIndex(), e);
                 throw e;
             }
-            snapshotPolicy.applied(command.length);
+            snapshotPolicy.onApplied(command.length);
             appliedIndex = entries.getIndex();
             if (entries.done() instanceof Proposal proposal) {
-                listener.committed(committed - proposal.begun());
-                proposal.applied(result);
+                listener.committed(committedNanos - proposal.startNanos());
+                proposal.onApplied(result);
             }
             entries.next();
         }
-        stateMachine.applied();
-        snapshotPolicy.look();
+        stateMachine.onBatchApplied();
+        snapshotPolicy.requestIfDue();
     }
 
     @Override
     public void onSnapshotSave(SnapshotWriter writer, Closure done) {
         StateMachine.Snapshot state = stateMachine.snapshot();
-        long covered = snapshotPolicy.bytesSinceSnapshot();
-        snapshotWriter.execute(() -> save((RaftSnapshotStore.Writer) writer, state, covered, done));
+        long coveredBytes = snapshotPolicy.bytesSinceSnapshot();
+        snapshotWriter.execute(
+                () -> save((RaftSnapshotStore.Writer) writer, state, coveredBytes, done));
     }
 
     private void save(
             RaftSnapshotStore.Writer writer,
             StateMachine.Snapshot state,
-            long covered,
+            long coveredBytes,
             Closure done) {
-        snapshotPolicy.begun(covered);
+        snapshotPolicy.onSnapshotStarted(coveredBytes);
         try {
-            snapshotPolicy.written(writer.write(state));
-            LOG.debug("snapshot written: covered_log_bytes={}", covered);
+            snapshotPolicy.onSnapshotWritten(writer.write(state));
+            LOG.debug("snapshot written: covered_log_bytes={}", coveredBytes);
             done.run(Status.OK());
         } catch (IOException | RuntimeException e) {
             // This is not fatal. The log still has all entries, and another snapshot is taken when
@@ -137,11 +138,11 @@ final class JraftStateMachine extends StateMachineAdapter {
         RaftSnapshotStore.Reader saved = (RaftSnapshotStore.Reader) reader;
         try (InputStream state = saved.state()) {
             stateMachine.load(state);
-            snapshotPolicy.loaded(saved.bytes());
+            snapshotPolicy.onSnapshotLoaded(saved.bytes());
             LOG.info("snapshot loaded: file={}", saved.getPath());
             return true;
         } catch (IOException | RuntimeException | OutOfMemoryError e) {
-            fatal.accept("failed to load snapshot \"" + saved.getPath() + "\"", e);
+            onFatalError.accept("failed to load snapshot \"" + saved.getPath() + "\"", e);
             return false;
         }
     }
@@ -153,8 +154,8 @@ final class JraftStateMachine extends StateMachineAdapter {
     @Override
     public void onLeaderStart(long term) {
         LOG.debug("entering leader state: term={}", term);
-        soleVoter = nobodyElseVotes();
-        stateMachine.leading(term);
+        soleVoter = hasSingleVoter();
+        stateMachine.onLeadershipAcquired(term);
         leadingTerm = term;
         LOG.info("cluster leadership acquired: term={}", term);
         listener.electionWon();
@@ -165,10 +166,10 @@ final class JraftStateMachine extends StateMachineAdapter {
      * JRaft throws in that case, and an uncaught exception here would permanently stop the
      * application of log entries.
      */
-    private boolean nobodyElseVotes() {
+    private boolean hasSingleVoter() {
         try {
-            return voters.getAsInt() == 1;
-        } catch (IllegalStateException deposed) {
+            return voterCount.getAsInt() == 1;
+        } catch (IllegalStateException noLongerLeader) {
             return false;
         }
     }
@@ -176,7 +177,7 @@ final class JraftStateMachine extends StateMachineAdapter {
     @Override
     public void onLeaderStop(Status status) {
         leadingTerm = 0;
-        stateMachine.following();
+        stateMachine.onLeadershipLost();
         LOG.info("cluster leadership lost");
         LOG.debug("leaving leader state: reason=\"{}\"", status.getErrorMsg());
     }
@@ -209,6 +210,6 @@ final class JraftStateMachine extends StateMachineAdapter {
 
     @Override
     public void onError(RaftException e) {
-        fatal.accept("Raft failed: " + e.getStatus(), e);
+        onFatalError.accept("Raft failed: " + e.getStatus(), e);
     }
 }

@@ -13,8 +13,8 @@ import registry.api.ApiException.Kind;
  */
 final class Proposal extends CompletableFuture<Object> implements Closure {
     private final int bytes;
-    private final IntConsumer ended;
-    private final long begun = System.nanoTime();
+    private final IntConsumer onDone;
+    private final long startNanos = System.nanoTime();
 
     /**
      * Creates a pending proposal.
@@ -22,21 +22,21 @@ final class Proposal extends CompletableFuture<Object> implements Closure {
      * @param onDone called with the command's size when the proposal completes, to release queue
      *     capacity
      */
-    Proposal(int bytes, IntConsumer ended) {
+    Proposal(int bytes, IntConsumer onDone) {
         this.bytes = bytes;
-        this.ended = ended;
+        this.onDone = onDone;
     }
 
     /** Returns the {@link System#nanoTime} at which this proposal was created. */
-    long begun() {
-        return begun;
+    long startNanos() {
+        return startNanos;
     }
 
     /**
      * Completes this proposal with the state machine's result. Called on the state machine thread.
      */
-    void applied(Object result) {
-        ended.accept(bytes);
+    void onApplied(Object result) {
+        onDone.accept(bytes);
         complete(result);
     }
 
@@ -49,8 +49,8 @@ final class Proposal extends CompletableFuture<Object> implements Closure {
         if (isDone()) {
             return;
         }
-        ended.accept(bytes);
-        completeExceptionally(refusal(status));
+        onDone.accept(bytes);
+        completeExceptionally(toApiException(status));
     }
 
     /**
@@ -58,16 +58,16 @@ final class Proposal extends CompletableFuture<Object> implements Closure {
      * OVERLOADED} only if the command definitely did not enter the log, because clients may retry
      * those errors on another server.
      */
-    static ApiException refusal(Status status) {
-        String text = String.valueOf(status.getErrorMsg());
+    static ApiException toApiException(Status status) {
+        String message = String.valueOf(status.getErrorMsg());
         return switch (status.getRaftError()) {
-            case EBUSY -> text.contains("transferring") ? ApiException.noLeader() : overloaded();
+            case EBUSY -> message.contains("transferring") ? ApiException.noLeader() : overloaded();
             case ENODESHUTDOWN -> ApiException.noLeader();
             case EPERM ->
-                    text.equals("Is not leader.") || text.startsWith("expected_term=")
+                    message.equals("Is not leader.") || message.startsWith("expected_term=")
                             ? ApiException.noLeader()
-                            : unknown(text);
-            default -> unknown(text);
+                            : unknownOutcome(message);
+            default -> unknownOutcome(message);
         };
     }
 
@@ -82,9 +82,9 @@ final class Proposal extends CompletableFuture<Object> implements Closure {
                         .formatted(bytes, RaftConnections.MAX_COMMAND_BYTES));
     }
 
-    private static ApiException unknown(String text) {
+    private static ApiException unknownOutcome(String message) {
         return new ApiException(
                 Kind.UNKNOWN,
-                "leadership changed, the write may or may not have been applied: " + text);
+                "leadership changed, the write may or may not have been applied: " + message);
     }
 }

@@ -56,7 +56,7 @@ import registry.rpc.transport.Transport;
  */
 final class RaftConnections implements AutoCloseable {
     /** The ID of the Raft protocol in the connection handshake. */
-    static final byte SERVICE = 1;
+    static final byte PROTOCOL_ID = 1;
 
     /**
      * The size of the largest command that can be replicated. A frame must hold the command and its
@@ -70,10 +70,10 @@ final class RaftConnections implements AutoCloseable {
      */
     private static final byte LEAVING = 100;
 
-    private static final int SAY_MILLIS = 1_000;
+    private static final int LEAVE_NOTICE_TIMEOUT_MILLIS = 1_000;
     private static final int MAX_FRAME_BYTES = 8 << 20;
     private static final int MAX_QUEUE_BYTES = 16 << 20;
-    private static final long MAX_PAUSE_MILLIS = 100;
+    private static final long MAX_RECONNECT_DELAY_MILLIS = 100;
 
     private final String self;
     private final int featureLevel;
@@ -91,9 +91,9 @@ final class RaftConnections implements AutoCloseable {
     /**
      * A future that is incomplete while replies are deferred; see {@link #runWithRepliesDeferred}.
      */
-    private volatile CompletableFuture<Void> replies = CompletableFuture.completedFuture(null);
+    private volatile CompletableFuture<Void> replyGate = CompletableFuture.completedFuture(null);
 
-    private volatile boolean engineRuns;
+    private volatile boolean raftRunning;
 
     /**
      * A future that completes when JRaft has started. Requests that arrive earlier are deferred
@@ -102,7 +102,7 @@ final class RaftConnections implements AutoCloseable {
     private final CompletableFuture<Void> started = new CompletableFuture<>();
 
     private volatile Runnable onLeaderMessage = () -> {};
-    private volatile BooleanSupplier isEngineBlocked = () -> false;
+    private volatile BooleanSupplier isRaftBlocked = () -> false;
 
     /** The request handler threads. They are platform threads because handlers block on fsync. */
     private final ExecutorService workers =
@@ -128,7 +128,7 @@ final class RaftConnections implements AutoCloseable {
         this.featureLevel = featureLevel;
         this.transport = transport;
         this.addresses = addresses;
-        this.outgoing = protocol(new Outgoing());
+        this.outgoing = protocol(new OutgoingHandler());
         RaftRpcServerFactory.addRaftRequestProcessors(server, workers, workers);
         server.registerProcessor(new EntriesProcessor(entryWorker));
         transport.serve(protocol(server));
@@ -136,7 +136,7 @@ final class RaftConnections implements AutoCloseable {
 
     private Protocol protocol(PeerConnection.Handler handler) {
         return new Protocol(
-                SERVICE,
+                PROTOCOL_ID,
                 self,
                 handler,
                 MAX_FRAME_BYTES,
@@ -151,8 +151,8 @@ final class RaftConnections implements AutoCloseable {
      * Sets whether the JRaft node is running. JRaft receives requests and connection events only
      * while it is running.
      */
-    void engineRuns(boolean runs) {
-        engineRuns = runs;
+    void setRaftRunning(boolean running) {
+        raftRunning = running;
         started.complete(null);
     }
 
@@ -180,20 +180,20 @@ final class RaftConnections implements AutoCloseable {
 
     /** Rejects incoming requests while JRaft is blocked. Each would otherwise occupy a thread. */
     void rejectRequestsWhile(BooleanSupplier isBlocked) {
-        isEngineBlocked = isBlocked;
+        isRaftBlocked = isBlocked;
     }
 
     /**
      * Returns the time since the leader sent the last request to which a peer responded, or a very
      * large value if the peer has never responded. Meaningful only on the leader.
      */
-    long millisSinceHeard(String raftId) {
+    long millisSinceLastContact(String raftId) {
         PeerId peer = new PeerId(raftId, JraftNode.NO_PORT);
-        long heard = 0;
+        long lastContactMillis = 0;
         for (ReplicatorGroup group : groups) {
-            heard = Math.max(heard, group.getLastRpcSendTimestamp(peer));
+            lastContactMillis = Math.max(lastContactMillis, group.getLastRpcSendTimestamp(peer));
         }
-        return Math.max(0, Utils.monotonicMs() - heard);
+        return Math.max(0, Utils.monotonicMs() - lastContactMillis);
     }
 
     /**
@@ -230,7 +230,7 @@ final class RaftConnections implements AutoCloseable {
     }
 
     /** Returns whether the peer has an incoming connection to this server's RPC port. */
-    boolean isReachedBy(String raftId) {
+    boolean hasIncomingConnection(String raftId) {
         return transport.isReachedBy(raftId);
     }
 
@@ -239,11 +239,11 @@ final class RaftConnections implements AutoCloseable {
     }
 
     /** Notifies all connected peers that this server is leaving. Does not wait for responses. */
-    void sayLeaving() {
+    void announceLeave() {
         for (PeerDialer peer : peers.values()) {
             PeerConnection connection = peer.connection();
             if (connection != null) {
-                connection.call(LEAVING, ByteArrays.NONE, SAY_MILLIS, 0);
+                connection.call(LEAVING, ByteArrays.NONE, LEAVE_NOTICE_TIMEOUT_MILLIS, 0);
             }
         }
     }
@@ -255,7 +255,12 @@ final class RaftConnections implements AutoCloseable {
     private PeerDialer peer(String raftId) {
         return peers.computeIfAbsent(
                 raftId,
-                id -> transport.dial(id, outgoing, () -> addresses.apply(id), MAX_PAUSE_MILLIS));
+                id ->
+                        transport.dial(
+                                id,
+                                outgoing,
+                                () -> addresses.apply(id),
+                                MAX_RECONNECT_DELAY_MILLIS));
     }
 
     /**
@@ -270,11 +275,11 @@ final class RaftConnections implements AutoCloseable {
         if (peerConnection == null) {
             throw new RemotingException("no connection to " + raftId);
         }
-        byte type = RaftMessages.number(request);
+        byte type = RaftMessages.typeNumber(request);
         peerConnection
                 .call(type, request.toByteArray(), timeoutMillis, 0)
-                .whenComplete(
-                        (reply, error) -> replies.thenRun(() -> dispatch(callback, reply, error)));
+                .whenComplete((reply, error) ->
+                        replyGate.thenRun(() -> dispatch(callback, reply, error)));
     }
 
     /**
@@ -284,20 +289,20 @@ final class RaftConnections implements AutoCloseable {
      * catch up. It would miss a reply that arrived in between, and in an idle cluster no further
      * reply would follow.
      */
-    void withoutReplies(Runnable start) {
-        var held = new CompletableFuture<Void>();
-        replies = held;
+    void runWithRepliesDeferred(Runnable action) {
+        var gate = new CompletableFuture<Void>();
+        replyGate = gate;
         try {
-            start.run();
+            action.run();
         } finally {
-            held.complete(null);
+            gate.complete(null);
         }
     }
 
     private void dispatch(
             InvokeCallback callback, byte @Nullable [] reply, @Nullable Throwable error) {
         Executor executor = callback.executor() == null ? workers : callback.executor();
-        Runnable completion = () -> call(callback, reply, error);
+        Runnable completion = () -> completeCallback(callback, reply, error);
         try {
             executor.execute(completion);
         } catch (RejectedExecutionException full) {
@@ -316,7 +321,7 @@ final class RaftConnections implements AutoCloseable {
         }
     }
 
-    private static void call(
+    private static void completeCallback(
             InvokeCallback callback, byte @Nullable [] reply, @Nullable Throwable error) {
         Message message = null;
         Throwable failure = null;
@@ -327,7 +332,7 @@ final class RaftConnections implements AutoCloseable {
                             : new RemotingException(error);
         } else {
             try {
-                message = RaftMessages.unwrap(reply);
+                message = RaftMessages.decodeReply(reply);
             } catch (InvalidProtocolBufferException e) {
                 failure = new RemotingException(e);
             }
@@ -336,7 +341,7 @@ final class RaftConnections implements AutoCloseable {
     }
 
     /** The handler for outgoing connections, on which peers must not send requests. */
-    private final class Outgoing implements PeerConnection.Handler {
+    private final class OutgoingHandler implements PeerConnection.Handler {
         @Override
         public void request(PeerConnection.Request request) {
             request.refuse("this connection does not accept requests");
@@ -344,7 +349,7 @@ final class RaftConnections implements AutoCloseable {
 
         @Override
         public void opened(PeerConnection peerConnection) {
-            if (!engineRuns) {
+            if (!raftRunning) {
                 return;
             }
             PeerId peer = new PeerId(peerConnection.peer(), JraftNode.NO_PORT);
@@ -397,11 +402,11 @@ final class RaftConnections implements AutoCloseable {
         @SuppressWarnings("unchecked")
         private void handle(
                 RpcProcessor<?> processor, PeerConnection.Request request, Message message) {
-            if (!engineRuns) {
+            if (!raftRunning) {
                 request.refuse("Raft is stopping");
                 return;
             }
-            if (isEngineBlocked.getAsBoolean()) {
+            if (isRaftBlocked.getAsBoolean()) {
                 request.refuse("the disk is stalled");
                 return;
             }
@@ -413,9 +418,8 @@ final class RaftConnections implements AutoCloseable {
             if (isHeartbeat(message)
                     && entryWorker.getQueue().isEmpty()
                     && entryWorker.getActiveCount() == 0) {
-                handling
-                        .run(); // Running inline is safe: no entries are queued, and a heartbeat
-                                // does no disk I/O.
+                handling.run(); // Running inline is safe: no entries are queued, and a heartbeat
+                // does no disk I/O.
                 return;
             }
             try {
@@ -488,7 +492,7 @@ final class RaftConnections implements AutoCloseable {
     private record Context(PeerConnection.Request request) implements RpcContext {
         @Override
         public void sendResponse(Object response) {
-            request.reply(RaftMessages.wrap((Message) response));
+            request.reply(RaftMessages.encodeReply((Message) response));
         }
 
         @Override

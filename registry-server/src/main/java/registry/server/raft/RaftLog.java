@@ -38,7 +38,7 @@ import registry.server.storage.NodeStore;
 final class RaftLog implements LogStorage {
     private static final byte COMMAND = 1;
     private static final byte OTHER = 2;
-    private static final int COMMAND_HEAD = 9;
+    private static final int COMMAND_HEADER_BYTES = 9;
 
     private static final byte[] FIRST_INDEX = "first_index".getBytes(StandardCharsets.UTF_8);
 
@@ -46,8 +46,8 @@ final class RaftLog implements LogStorage {
     private final ColumnFamilyHandle log;
     private final ColumnFamilyHandle meta;
     private final List<ConfigurationEntry> configurations = new ArrayList<>();
-    private volatile long first;
-    private volatile long last;
+    private volatile long firstIndex;
+    private volatile long lastIndex;
     private volatile long keepFrom;
 
     /**
@@ -81,12 +81,12 @@ final class RaftLog implements LogStorage {
      * Appends a configuration entry that makes this server the only voter. Call this before JRaft
      * starts.
      */
-    void separate(String raftId, long term) {
-        var alone = new LogEntry(EntryType.ENTRY_TYPE_CONFIGURATION);
-        alone.setId(new LogId(last + 1, term));
-        alone.setPeers(List.of(new PeerId(raftId, JraftNode.NO_PORT)));
-        appendEntries(List.of(alone));
-        configurations.add(configuration(alone));
+    void appendSoleVoterConfiguration(String raftId, long term) {
+        var entry = new LogEntry(EntryType.ENTRY_TYPE_CONFIGURATION);
+        entry.setId(new LogId(lastIndex + 1, term));
+        entry.setPeers(List.of(new PeerId(raftId, JraftNode.NO_PORT)));
+        appendEntries(List.of(entry));
+        configurations.add(configuration(entry));
     }
 
     /**
@@ -98,34 +98,34 @@ final class RaftLog implements LogStorage {
     }
 
     boolean isEmpty() {
-        return last < first;
+        return lastIndex < firstIndex;
     }
 
     /** Reads the entire log, so that damage is detected before the server handles requests. */
     private void readLog() throws IOException {
         byte[] saved = store.get(NodeStore.META, FIRST_INDEX);
-        first = saved == null ? 1 : ByteBuffer.wrap(saved).getLong();
-        last = first - 1;
+        firstIndex = saved == null ? 1 : ByteBuffer.wrap(saved).getLong();
+        lastIndex = firstIndex - 1;
         // Bypass the block cache so that the scan does not evict other data.
         try (var options = new ReadOptions().setFillCache(false);
                 var it = store.db().newIterator(log, options)) {
-            for (it.seek(key(first)); it.isValid(); it.next()) {
+            for (it.seek(key(firstIndex)); it.isValid(); it.next()) {
                 long index = ByteBuffer.wrap(it.key()).getLong();
-                if (index != last + 1) {
+                if (index != lastIndex + 1) {
                     throw damaged(
-                            last + 1,
+                            lastIndex + 1,
                             "the entry is missing, and the next entry has index " + index);
                 }
-                note(index, it.value());
-                last = index;
+                collectConfiguration(index, it.value());
+                lastIndex = index;
             }
             it.status();
         } catch (RocksDBException e) {
-            throw damaged(last + 1, e.getMessage());
+            throw damaged(lastIndex + 1, e.getMessage());
         }
     }
 
-    private void note(long index, byte[] value) throws IOException {
+    private void collectConfiguration(long index, byte[] value) throws IOException {
         if (value[0] == COMMAND) {
             return;
         }
@@ -138,9 +138,9 @@ final class RaftLog implements LogStorage {
         }
     }
 
-    private static DamagedDatabaseException damaged(long index, @Nullable String why) {
+    private static DamagedDatabaseException damaged(long index, @Nullable String reason) {
         return new DamagedDatabaseException(
-                "entry %d of the Raft log is damaged: %s".formatted(index, why));
+                "entry %d of the Raft log is damaged: %s".formatted(index, reason));
     }
 
     private static ConfigurationEntry configuration(LogEntry entry) {
@@ -168,17 +168,17 @@ final class RaftLog implements LogStorage {
 
     @Override
     public long getFirstLogIndex() {
-        return first;
+        return firstIndex;
     }
 
     @Override
     public long getLastLogIndex() {
-        return last;
+        return lastIndex;
     }
 
     @Override
     public @Nullable LogEntry getEntry(long index) {
-        if (index < first || index > last) {
+        if (index < firstIndex || index > lastIndex) {
             return null;
         }
         try {
@@ -210,43 +210,45 @@ final class RaftLog implements LogStorage {
                     }
                 },
                 true);
-        last = entries.getLast().getId().getIndex();
+        lastIndex = entries.getLast().getId().getIndex();
         return entries.size();
     }
 
     @Override
     public boolean truncatePrefix(long firstKept) {
-        boolean contiguous = firstKept <= last + 1;
+        boolean contiguous = firstKept <= lastIndex + 1;
         long kept = contiguous && keepFrom > 0 ? Math.min(firstKept, keepFrom) : firstKept;
-        if (kept > first) {
+        if (kept > firstIndex) {
             rewrite(kept, batch -> batch.deleteRange(log, key(0), key(kept)));
-            first = kept;
-            last = Math.max(last, kept - 1);
-            giveBack(kept);
+            firstIndex = kept;
+            lastIndex = Math.max(lastIndex, kept - 1);
+            deleteTruncatedFiles(kept);
         }
         return true;
     }
 
     @Override
     public boolean truncateSuffix(long lastKept) {
-        rewrite(first, batch -> batch.deleteRange(log, key(lastKept + 1), key(Long.MAX_VALUE)));
-        last = lastKept;
+        rewrite(
+                firstIndex,
+                batch -> batch.deleteRange(log, key(lastKept + 1), key(Long.MAX_VALUE)));
+        lastIndex = lastKept;
         return true;
     }
 
     @Override
     public boolean reset(long nextIndex) {
         rewrite(nextIndex, batch -> batch.deleteRange(log, key(0), key(Long.MAX_VALUE)));
-        first = nextIndex;
-        last = nextIndex - 1;
+        firstIndex = nextIndex;
+        lastIndex = nextIndex - 1;
         return true;
     }
 
-    private void rewrite(long firstIndex, NodeStore.Change change) {
+    private void rewrite(long newFirstIndex, NodeStore.Change change) {
         store.write(
                 batch -> {
                     change.addTo(batch);
-                    batch.put(meta, FIRST_INDEX, key(firstIndex));
+                    batch.put(meta, FIRST_INDEX, key(newFirstIndex));
                 },
                 true);
     }
@@ -255,7 +257,7 @@ final class RaftLog implements LogStorage {
      * Deletes the SST files that contain only truncated entries. RocksDB reclaims the remaining
      * space during compaction.
      */
-    private void giveBack(long firstKept) {
+    private void deleteTruncatedFiles(long firstKept) {
         try {
             store.db().deleteFilesInRanges(log, List.of(key(0), key(firstKept)), false);
         } catch (RocksDBException e) {
@@ -266,7 +268,7 @@ final class RaftLog implements LogStorage {
     private static byte[] encode(LogEntry entry) {
         if (entry.getType() == EntryType.ENTRY_TYPE_DATA) {
             ByteBuffer command = entry.getData().duplicate();
-            ByteBuffer out = ByteBuffer.allocate(COMMAND_HEAD + command.remaining());
+            ByteBuffer out = ByteBuffer.allocate(COMMAND_HEADER_BYTES + command.remaining());
             return out.put(COMMAND).putLong(entry.getId().getTerm()).put(command).array();
         }
         return ByteArrays.of(OTHER, V2Encoder.INSTANCE.encode(entry));

@@ -35,7 +35,7 @@ public record RaftMembers(
         ServerConfig config,
         RaftNode node,
         PeerId self,
-        JraftServices parts,
+        JraftServices services,
         RaftListener listener) {
     /**
      * The number of election timeouts without contact with a quorum after which a leader steps
@@ -43,9 +43,9 @@ public record RaftMembers(
      * servers may elect a new leader. Stepping down is delayed because responses can be that slow
      * on an overloaded host, where a new election would take even longer.
      */
-    private static final int SILENT_TIMEOUTS = 3;
+    private static final int STEP_DOWN_TIMEOUT_FACTOR = 3;
 
-    private static final int CHANGE_SECONDS = 20;
+    private static final int CHANGE_TIMEOUT_SECONDS = 20;
 
     /** Returns the Raft ID of the current leader, or an empty string if no leader is known. */
     public String leaderId() {
@@ -56,13 +56,13 @@ public record RaftMembers(
     /** Returns the voters and learners, identified by Raft ID and without names or addresses. */
     public List<Peer> peers() {
         String leader = leaderId();
-        Configuration now = node.knownConfiguration();
+        Configuration configuration = node.knownConfiguration();
         List<Peer> peers = new ArrayList<>();
-        for (PeerId voter : now.getPeers()) {
+        for (PeerId voter : configuration.getPeers()) {
             String id = voter.getIp();
             peers.add(new Peer(id, "", "", id.equals(leader), true));
         }
-        for (PeerId learner : now.getLearners()) {
+        for (PeerId learner : configuration.getLearners()) {
             peers.add(new Peer(learner.getIp(), "", "", false, false));
         }
         return peers;
@@ -74,39 +74,45 @@ public record RaftMembers(
      *
      * @param resolveNode adds the node ID, name and address to a peer
      */
-    public List<FollowerProgress> progress(UnaryOperator<Peer> named) {
+    public List<FollowerProgress> progress(UnaryOperator<Peer> resolveNode) {
         if (!node.isLeader(false)) {
             return List.of();
         }
-        Set<String> answering = new HashSet<>(aliveVoters());
-        answering.addAll(aliveLearners());
+        Set<String> responsiveIds = new HashSet<>(aliveVoters());
+        responsiveIds.addAll(aliveLearners());
         List<FollowerProgress> progress = new ArrayList<>();
         for (Peer peer : peers()) {
-            progress.add(progressOf(peer, named, answering.contains(peer.id())));
+            progress.add(progressOf(peer, resolveNode, responsiveIds.contains(peer.id())));
         }
         return progress;
     }
 
-    private FollowerProgress progressOf(Peer peer, UnaryOperator<Peer> named, boolean answers) {
+    private FollowerProgress progressOf(
+            Peer peer, UnaryOperator<Peer> resolveNode, boolean responsive) {
         boolean isSelf = peer.id().equals(self.getIp());
         long index =
                 isSelf
-                        ? parts.disk().log().getLastLogIndex()
-                        : parts.connections().lastIndexOf(peer.id());
-        long contact = isSelf ? 0 : parts.connections().millisSinceHeard(peer.id());
+                        ? services.storage().log().getLastLogIndex()
+                        : services.connections().lastIndexOf(peer.id());
+        long contact = isSelf ? 0 : services.connections().millisSinceLastContact(peer.id());
         return new FollowerProgress(
-                peer.id(), named.apply(peer), isSelf || answers, contact, termOf(index), index);
+                peer.id(),
+                resolveNode.apply(peer),
+                isSelf || responsive,
+                contact,
+                termOf(index),
+                index);
     }
 
     /**
      * Returns the term of an entry from the log or the newest snapshot, or 0 if neither records it.
      */
     private long termOf(long index) {
-        RaftSnapshotStore.Saved newest = parts.disk().snapshots().newest();
+        RaftSnapshotStore.StoredSnapshot newest = services.storage().snapshots().newest();
         if (newest != null && newest.index() == index) {
             return newest.meta().getLastIncludedTerm();
         }
-        LogEntry entry = parts.disk().log().getEntry(index);
+        LogEntry entry = services.storage().log().getEntry(index);
         return entry == null ? 0 : entry.getId().getTerm();
     }
 
@@ -125,51 +131,54 @@ public record RaftMembers(
 
     /** Returns whether a follower has reported to this leader that the entry is on its disk. */
     public boolean hasAcknowledged(String raftId, long index) {
-        return parts.connections().lastIndexOf(raftId) >= index;
+        return services.connections().lastIndexOf(raftId) >= index;
     }
 
     /** Notifies the other servers that this server is leaving. */
-    public void sayLeaving() {
-        parts.connections().sayLeaving();
+    public void announceLeave() {
+        services.connections().announceLeave();
     }
 
     /** Returns the Raft IDs of the servers that have notified this server that they are leaving. */
     public Set<String> leaving() {
-        return parts.connections().leaving();
+        return services.connections().leaving();
     }
 
     /**
      * Returns the time since each voter last responded to this leader, by Raft ID. The time is
      * capped at the age of the current term, because contact with earlier leaders is unknown.
      */
-    public Map<String, Duration> silentVoters() {
-        long term = parts.disk().hardState().millisInTerm();
-        Map<String, Duration> silent = new HashMap<>();
+    public Map<String, Duration> timeSinceLastContact() {
+        long termAgeMillis = services.storage().hardState().millisInTerm();
+        Map<String, Duration> elapsed = new HashMap<>();
         for (Peer peer : peers()) {
             if (peer.voter()) {
-                long millis = Math.min(term, parts.connections().millisSinceHeard(peer.id()));
-                silent.put(peer.id(), Duration.ofMillis(millis));
+                long millis =
+                        Math.min(
+                                termAgeMillis,
+                                services.connections().millisSinceLastContact(peer.id()));
+                elapsed.put(peer.id(), Duration.ofMillis(millis));
             }
         }
-        return silent;
+        return elapsed;
     }
 
     /** Returns the Raft IDs of the voters to which this server has no outgoing connection. */
-    public Set<String> unreached() {
-        return others(id -> !parts.connections().isConnected(id));
+    public Set<String> unreachableVoters() {
+        return otherVoters(id -> !services.connections().isConnected(id));
     }
 
     /** Returns the Raft IDs of the voters that have a connection to this server's RPC port. */
-    public Set<String> reachedBy() {
-        return others(parts.connections()::isReachedBy);
+    public Set<String> votersWithIncomingConnection() {
+        return otherVoters(services.connections()::hasIncomingConnection);
     }
 
-    private Set<String> others(Predicate<String> which) {
+    private Set<String> otherVoters(Predicate<String> filter) {
         return peers().stream()
                 .filter(Peer::voter)
                 .map(Peer::id)
                 .filter(id -> !id.equals(self.getIp()))
-                .filter(which)
+                .filter(filter)
                 .collect(Collectors.toSet());
     }
 
@@ -183,11 +192,12 @@ public record RaftMembers(
      * election timeout to catch up, for example by installing a large snapshot.
      */
     public Set<String> readyLearners() {
-        long enough = parts.disk().log().getLastLogIndex() - JraftOptions.CAUGHT_UP_ENTRIES;
+        long minIndex =
+                services.storage().log().getLastLogIndex() - JraftOptions.CATCH_UP_MARGIN_ENTRIES;
         return aliveLearners().stream()
                 .filter(id -> {
-                    long reached = parts.connections().lastIndexOf(id);
-                    return reached > 0 && reached >= enough;
+                    long lastIndex = services.connections().lastIndexOf(id);
+                    return lastIndex > 0 && lastIndex >= minIndex;
                 })
                 .collect(Collectors.toSet());
     }
@@ -197,7 +207,7 @@ public record RaftMembers(
     }
 
     /** Returns whether this server is the leader and a quorum responds to its heartbeats. */
-    boolean hearsQuorum() {
+    boolean hasQuorumContact() {
         return node.query(() -> node.listAlivePeers().size() > node.listPeers().size() / 2, false);
     }
 
@@ -206,25 +216,32 @@ public record RaftMembers(
      * a single election timeout without a quorum. It is therefore allowed only if it will pass, or
      * if the quorum has been unresponsive for {@link #STEP_DOWN_TIMEOUT_FACTOR} timeouts.
      */
-    boolean isTimeToLookForQuorum() {
-        long[] silences;
+    boolean shouldCheckQuorum() {
+        long[] lastContactMillis;
         try {
-            silences =
-                    node.listPeers().stream().mapToLong(this::millisSinceHeard).sorted().toArray();
+            lastContactMillis =
+                    node.listPeers().stream()
+                            .mapToLong(this::millisSinceLastContact)
+                            .sorted()
+                            .toArray();
         } catch (IllegalStateException noLongerLeader) {
             return true;
         }
-        long ofQuorum = silences[silences.length / 2];
-        if (silences.length > 1) {
-            listener.quorumChecked(ofQuorum);
+        long quorumContactMillis = lastContactMillis[lastContactMillis.length / 2];
+        if (lastContactMillis.length > 1) {
+            listener.quorumChecked(quorumContactMillis);
         }
-        int electionMillis = JraftOptions.electionMillis(config);
-        int patience = SILENT_TIMEOUTS * RaftTimers.factor(node.getNodeId().toString());
-        return ofQuorum <= electionMillis / 2 || ofQuorum > patience * electionMillis;
+        int timeoutMillis = JraftOptions.electionTimeoutMillis(config);
+        int stepDownFactor =
+                STEP_DOWN_TIMEOUT_FACTOR * RaftTimers.factor(node.getNodeId().toString());
+        return quorumContactMillis <= timeoutMillis / 2
+                || quorumContactMillis > stepDownFactor * timeoutMillis;
     }
 
-    private long millisSinceHeard(PeerId voter) {
-        return voter.equals(self) ? 0 : parts.connections().millisSinceHeard(voter.getIp());
+    private long millisSinceLastContact(PeerId voter) {
+        return voter.equals(self)
+                ? 0
+                : services.connections().millisSinceLastContact(voter.getIp());
     }
 
     /**
@@ -241,16 +258,17 @@ public record RaftMembers(
                 case MemberChange.RemoveLearner remove ->
                         node.removeLearners(List.of(peer), done::complete);
                 case MemberChange.AddVoter add ->
-                        parts.connections()
-                                .withoutReplies(() -> node.addPeer(peer, done::complete));
+                        services.connections()
+                                .runWithRepliesDeferred(() -> node.addPeer(peer, done::complete));
                 case MemberChange.RemoveVoter remove -> node.removePeer(peer, done::complete);
             }
         } catch (IllegalArgumentException | IllegalStateException e) {
             throw new ApiException(ApiException.Kind.INTERNAL, change + ": " + e.getMessage(), e);
         }
-        var late =
+        var timedOut =
                 new Status(RaftError.ETIMEDOUT, "timed out waiting for the change to be committed");
-        Status status = done.completeOnTimeout(late, CHANGE_SECONDS, TimeUnit.SECONDS).join();
+        Status status =
+                done.completeOnTimeout(timedOut, CHANGE_TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
         if (!status.isOk()) {
             throw new ApiException(
                     ApiException.Kind.INTERNAL, change + ": " + status.getErrorMsg());
@@ -261,15 +279,15 @@ public record RaftMembers(
      * Returns the feature level of this server or of a peer, or empty if the peer is not connected.
      */
     public OptionalInt featureLevel(String raftId) {
-        return parts.connections().featureLevel(raftId);
+        return services.connections().featureLevel(raftId);
     }
 
     public void connectOnly(Set<String> raftIds) {
-        parts.connections().connectOnly(raftIds);
+        services.connections().connectOnly(raftIds);
     }
 
     /** Starts an election immediately. Does nothing if the first term has already started. */
-    void standNow() {
+    void startFirstElection() {
         TimeoutNowRequest request =
                 TimeoutNowRequest.newBuilder()
                         .setGroupId(JraftOptions.GROUP)

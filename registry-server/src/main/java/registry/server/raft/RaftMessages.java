@@ -32,7 +32,7 @@ final class RaftMessages {
 
     private RaftMessages() {}
 
-    static byte number(Message message) {
+    static byte typeNumber(Message message) {
         int number = TYPES.indexOf(message.getDefaultInstanceForType());
         if (number < 0) {
             throw new IllegalArgumentException(
@@ -52,11 +52,11 @@ final class RaftMessages {
      * Encodes a reply prefixed with its type number, because an error response may replace the
      * expected type.
      */
-    static byte[] wrap(Message reply) {
-        return ByteArrays.of(number(reply), reply.toByteArray());
+    static byte[] encodeReply(Message reply) {
+        return ByteArrays.of(typeNumber(reply), reply.toByteArray());
     }
 
-    static Message unwrap(byte[] reply) throws InvalidProtocolBufferException {
+    static Message decodeReply(byte[] reply) throws InvalidProtocolBufferException {
         if (reply.length == 0) {
             throw new InvalidProtocolBufferException("empty Raft reply");
         }

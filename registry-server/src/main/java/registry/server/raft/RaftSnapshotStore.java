@@ -39,20 +39,20 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
     /** The snapshot directory, relative to the data directory. */
     static final String DIRECTORY = "snapshots";
 
-    record Saved(Path file, SnapshotMeta meta, long bytes) {
+    record StoredSnapshot(Path file, SnapshotMeta meta, long bytes) {
         long index() {
             return meta.getLastIncludedIndex();
         }
     }
 
     private final Path dir;
-    private final RaftLog store;
+    private final RaftLog raftLog;
     private final String raftId;
-    private volatile @Nullable Saved newest;
+    private volatile @Nullable StoredSnapshot newest;
 
-    private RaftSnapshotStore(Path dir, RaftLog store, String raftId) {
+    private RaftSnapshotStore(Path dir, RaftLog raftLog, String raftId) {
         this.dir = dir;
-        this.store = store;
+        this.raftLog = raftLog;
         this.raftId = raftId;
     }
 
@@ -63,29 +63,29 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
      * @throws IOException if entries are missing between that snapshot and the log, or if a new
      *     server already has snapshots
      */
-    static RaftSnapshotStore open(Path dir, RaftLog store, String raftId, boolean isNew)
+    static RaftSnapshotStore open(Path dir, RaftLog raftLog, String raftId, boolean isNew)
             throws IOException {
         PrivateFiles.createDirectory(dir);
-        RaftSnapshotStore snapshots = new RaftSnapshotStore(dir, store, raftId);
+        RaftSnapshotStore snapshots = new RaftSnapshotStore(dir, raftLog, raftId);
         List<Path> damaged = new ArrayList<>();
         for (Path file : files(dir)) {
-            Saved saved = snapshots.read(file, damaged);
+            StoredSnapshot saved = snapshots.read(file, damaged);
             if (saved == null) {
                 continue;
             }
             if (snapshots.newest == null) {
                 snapshots.newest = saved;
             }
-            store.keepFrom(saved.index() + 1);
+            raftLog.keepFrom(saved.index() + 1);
         }
-        snapshots.checkReaches(damaged, isNew);
+        snapshots.verifyNoGapBeforeLog(damaged, isNew);
         return snapshots;
     }
 
-    private @Nullable Saved read(Path file, List<Path> damaged) throws IOException {
+    private @Nullable StoredSnapshot read(Path file, List<Path> damaged) throws IOException {
         try {
             SnapshotMeta meta = SnapshotFile.verify(file);
-            return new Saved(file, meta, Files.size(file));
+            return new StoredSnapshot(file, meta, Files.size(file));
         } catch (IOException e) {
             LOG.error(
                     "skipping damaged snapshot: file={} error=\"{}\"",
@@ -96,20 +96,20 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
         }
     }
 
-    private void checkReaches(List<Path> damaged, boolean isNew) throws IOException {
-        Saved saved = newest;
+    private void verifyNoGapBeforeLog(List<Path> damaged, boolean isNew) throws IOException {
+        StoredSnapshot saved = newest;
         if (isNew && (saved != null || !damaged.isEmpty())) {
             throw new DamagedDatabaseException(
                     "found snapshots in \"%s\", but the Raft log is missing".formatted(dir));
         }
-        long reached = saved == null ? 0 : saved.index();
-        if (store.getFirstLogIndex() > reached + 1) {
-            String why =
+        long snapshotIndex = saved == null ? 0 : saved.index();
+        if (raftLog.getFirstLogIndex() > snapshotIndex + 1) {
+            String detail =
                     damaged.isEmpty() ? " in \"" + dir + "\"" : "; damaged snapshots: " + damaged;
             throw new DamagedDatabaseException(
                     ("the Raft log starts at entry %d, but no valid snapshot covers the "
                                     + "earlier entries%s")
-                            .formatted(store.getFirstLogIndex(), why));
+                            .formatted(raftLog.getFirstLogIndex(), detail));
         }
     }
 
@@ -123,7 +123,7 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
         return files;
     }
 
-    @Nullable Saved newest() {
+    @Nullable StoredSnapshot newest() {
         return newest;
     }
 
@@ -142,7 +142,7 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
 
     @Override
     public @Nullable Reader open() {
-        Saved saved = newest;
+        StoredSnapshot saved = newest;
         return saved == null ? null : new Reader(saved);
     }
 
@@ -154,27 +154,28 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
 
     @Override
     public SnapshotCopier startToCopyFrom(String uri, SnapshotCopierOptions options) {
-        SnapshotDownloader fetch =
-                new SnapshotDownloader(uri, options, dir.resolve("fetching"), this::take);
-        fetch.start();
-        return fetch;
+        SnapshotDownloader downloader =
+                new SnapshotDownloader(
+                        uri, options, dir.resolve("fetching"), this::installDownloaded);
+        downloader.start();
+        return downloader;
     }
 
-    private Reader take(Path fetched) throws IOException {
+    private Reader installDownloaded(Path fetched) throws IOException {
         SnapshotMeta meta = SnapshotFile.verify(fetched);
-        return new Reader(keep(fetched, meta, Files.size(fetched)));
+        return new Reader(install(fetched, meta, Files.size(fetched)));
     }
 
-    private Saved keep(Path written, SnapshotMeta meta, long bytes) throws IOException {
+    private StoredSnapshot install(Path written, SnapshotMeta meta, long bytes) throws IOException {
         long index = meta.getLastIncludedIndex();
         long term = meta.getLastIncludedTerm();
         Path file = dir.resolve("%020d-%020d%s".formatted(index, term, SUFFIX));
         Files.move(written, file, StandardCopyOption.ATOMIC_MOVE);
         DurableFiles.syncDirectory(dir);
-        Saved older = newest;
-        Saved saved = new Saved(file, meta, bytes);
+        StoredSnapshot older = newest;
+        StoredSnapshot saved = new StoredSnapshot(file, meta, bytes);
         newest = saved;
-        store.keepFrom((older == null ? 0 : older.index()) + 1);
+        raftLog.keepFrom((older == null ? 0 : older.index()) + 1);
         prune(saved, older);
         return saved;
     }
@@ -183,7 +184,7 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
      * Deletes all snapshot files except the two given ones. Both have been verified or just
      * written, so a damaged file never displaces a valid one.
      */
-    private void prune(Saved newer, @Nullable Saved older) throws IOException {
+    private void prune(StoredSnapshot newer, @Nullable StoredSnapshot older) throws IOException {
         for (Path file : files(dir)) {
             if (!file.equals(newer.file()) && (older == null || !file.equals(older.file()))) {
                 Files.deleteIfExists(file);
@@ -227,7 +228,7 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
         @Override
         public void close(boolean keepDataOnError) throws IOException {
             if (isOk() && bytes > 0) {
-                keep(file, getCurrentMeta(), bytes);
+                install(file, getCurrentMeta(), bytes);
             } else {
                 Files.deleteIfExists(file);
             }
@@ -250,12 +251,12 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
     }
 
     final class Reader extends SnapshotReader implements NoOpLifecycle {
-        private final Saved saved;
+        private final StoredSnapshot saved;
 
         /** The ID under which JRaft's file service offers this snapshot to peers. */
-        private long offer;
+        private long readerId;
 
-        private Reader(Saved saved) {
+        private Reader(StoredSnapshot saved) {
             this.saved = saved;
         }
 
@@ -278,19 +279,19 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
                     new LocalDirReader(dir.toString()) {
                         @Override
                         public int readFile(
-                                ByteBufferCollector into, String name, long offset, long most)
+                                ByteBufferCollector into, String name, long offset, long maxBytes)
                                 throws IOException, RetryAgainException {
-                            String own = saved.file().getFileName().toString();
-                            return readFileWithMeta(into, own, null, offset, most);
+                            String fileName = saved.file().getFileName().toString();
+                            return readFileWithMeta(into, fileName, null, offset, maxBytes);
                         }
                     };
-            offer = FileService.getInstance().addReader(file);
-            return SnapshotDownloader.uri(raftId, offer);
+            readerId = FileService.getInstance().addReader(file);
+            return SnapshotDownloader.uri(raftId, readerId);
         }
 
         @Override
         public void close() {
-            FileService.getInstance().removeReader(offer);
+            FileService.getInstance().removeReader(readerId);
         }
 
         @Override

@@ -37,11 +37,11 @@ public final class RaftStorage {
 
     private static final String RAFT_ID = "raft_id";
     private static final String CLUSTER_ID = "cluster_id";
-    private static final String FOUNDERS = "founders";
+    private static final String INITIAL_VOTERS = "founders";
     private static final String ADDRESSES = "addresses";
     private static final String PREDECESSORS = "predecessors";
     private static final String COPIES = "copies";
-    private static final int NODE_MARK_CHARS = 16;
+    private static final int NODE_HASH_CHARS = 16;
 
     private final NodeStore store;
     private final String raftId;
@@ -49,7 +49,7 @@ public final class RaftStorage {
     private final HardState hardState;
     private final RaftSnapshotStore snapshots;
     private volatile String clusterId;
-    private volatile List<String> founders;
+    private volatile List<String> initialVoters;
     private volatile List<Predecessor> predecessors;
 
     /**
@@ -64,16 +64,16 @@ public final class RaftStorage {
      */
     public RaftStorage(NodeStore store, Path dataDir, String nodeName) throws IOException {
         this.store = store;
-        String id = row(RAFT_ID);
+        String id = readMeta(RAFT_ID);
         this.raftId = id.isEmpty() ? newRaftId(nodeName) : id;
-        this.clusterId = row(CLUSTER_ID);
-        String list = row(FOUNDERS);
-        this.founders = list.isEmpty() ? List.of() : List.of(list.split(","));
+        this.clusterId = readMeta(CLUSTER_ID);
+        String list = readMeta(INITIAL_VOTERS);
+        this.initialVoters = list.isEmpty() ? List.of() : List.of(list.split(","));
         this.predecessors =
-                row(PREDECESSORS)
+                readMeta(PREDECESSORS)
                         .lines()
                         .map(line -> line.split(" ", 2))
-                        .map(words -> new Predecessor(words[0], words[1]))
+                        .map(fields -> new Predecessor(fields[0], fields[1]))
                         .toList();
         this.log = new RaftLog(store);
         if (id.isEmpty() && !log.isEmpty()) {
@@ -89,17 +89,17 @@ public final class RaftStorage {
     }
 
     /** Returns the value of a metadata row, or an empty string if the row does not exist. */
-    private String row(String key) {
+    private String readMeta(String key) {
         byte[] value = store.get(NodeStore.META, key.getBytes(UTF_8));
         return value == null ? "" : new String(value, UTF_8);
     }
 
-    private void keepCopy(String key, String value) {
+    private void backUpRow(String key, String value) {
         store.copies().keep(NodeStore.META, key.getBytes(UTF_8), value.getBytes(UTF_8));
     }
 
-    private static Optional<String> copied(List<RowBackups.Row> copies, String key) {
-        return copies.stream()
+    private static Optional<String> findBackup(List<RowBackups.Row> backups, String key) {
+        return backups.stream()
                 .filter(row -> row.family().equals(NodeStore.META))
                 .filter(row -> new String(row.key(), UTF_8).equals(key))
                 .map(row -> new String(row.value(), UTF_8))
@@ -107,12 +107,12 @@ public final class RaftStorage {
     }
 
     private static String newRaftId(String node) {
-        return nodeMark(node)
-                + UUID.randomUUID().toString().replace("-", "").substring(NODE_MARK_CHARS);
+        return nodeNameHash(node)
+                + UUID.randomUUID().toString().replace("-", "").substring(NODE_HASH_CHARS);
     }
 
-    private static String nodeMark(String node) {
-        return Sha256.hex(node.toLowerCase(Locale.ROOT).getBytes(UTF_8), NODE_MARK_CHARS / 2);
+    private static String nodeNameHash(String node) {
+        return Sha256.hex(node.toLowerCase(Locale.ROOT).getBytes(UTF_8), NODE_HASH_CHARS / 2);
     }
 
     /**
@@ -120,24 +120,24 @@ public final class RaftStorage {
      * derived from the name and half is random, so the leader can tell which voter a wiped server
      * replaces.
      */
-    public static boolean isOf(String raftId, String node) {
-        return raftId.startsWith(nodeMark(node));
+    public static boolean belongsToNode(String raftId, String node) {
+        return raftId.startsWith(nodeNameHash(node));
     }
 
     /**
      * Returns the cluster ID from the row backups of a damaged database, or an empty string if they
      * do not contain it.
      */
-    public static String clusterId(List<RowBackups.Row> copies) {
-        return copied(copies, CLUSTER_ID).orElse("");
+    public static String clusterId(List<RowBackups.Row> backups) {
+        return findBackup(backups, CLUSTER_ID).orElse("");
     }
 
     /**
      * Returns whether the row backups of a damaged database list any peers, or empty if the backup
      * of that row is missing.
      */
-    public static Optional<Boolean> hasPeers(List<RowBackups.Row> copies) {
-        return copied(copies, ADDRESSES).map(addresses -> !addresses.isEmpty());
+    public static Optional<Boolean> hasPeers(List<RowBackups.Row> backups) {
+        return findBackup(backups, ADDRESSES).map(addresses -> !addresses.isEmpty());
     }
 
     /** Returns this server's Raft ID, which lasts as long as its database. */
@@ -157,8 +157,8 @@ public final class RaftStorage {
      * Returns the Raft IDs of the initial voters in this server's bootstrap vote, or an empty list
      * if it has not bootstrapped its current cluster.
      */
-    public List<String> founders() {
-        return founders;
+    public List<String> initialVoters() {
+        return initialVoters;
     }
 
     /**
@@ -174,7 +174,7 @@ public final class RaftStorage {
      * server.
      */
     public boolean hasPeers() {
-        return hasHistory() && !row(ADDRESSES).isEmpty();
+        return hasHistory() && !readMeta(ADDRESSES).isEmpty();
     }
 
     /**
@@ -184,10 +184,10 @@ public final class RaftStorage {
      *     cluster
      */
     public void bind(String cluster, List<String> voters) {
-        log.writeMeta(Map.of(CLUSTER_ID, cluster, FOUNDERS, String.join(",", voters)));
-        keepCopy(CLUSTER_ID, cluster);
+        log.writeMeta(Map.of(CLUSTER_ID, cluster, INITIAL_VOTERS, String.join(",", voters)));
+        backUpRow(CLUSTER_ID, cluster);
         clusterId = cluster;
-        founders = List.copyOf(voters);
+        initialVoters = List.copyOf(voters);
     }
 
     /** Returns the clusters that this server's cluster has replaced, oldest first. */
@@ -201,18 +201,19 @@ public final class RaftStorage {
                 Map.of(
                         PREDECESSORS,
                         replaced.stream()
-                                .map(each -> each.clusterId() + " " + each.raftId())
+                                .map(predecessor ->
+                                        predecessor.clusterId() + " " + predecessor.raftId())
                                 .collect(Collectors.joining("\n"))));
         predecessors = List.copyOf(replaced);
     }
 
     /** Returns the IDs of the clusters that were recovered from a copy of a server's disk. */
-    public Set<String> copies() {
-        return row(COPIES).lines().collect(Collectors.toSet());
+    public Set<String> clonedClusterIds() {
+        return readMeta(COPIES).lines().collect(Collectors.toSet());
     }
 
     /** Durably stores the IDs that {@link #clonedClusterIds} returns. */
-    public void setCopies(Set<String> clusterIds) {
+    public void setClonedClusterIds(Set<String> clusterIds) {
         log.writeMeta(Map.of(COPIES, String.join("\n", clusterIds)));
     }
 
@@ -220,19 +221,19 @@ public final class RaftStorage {
      * Durably makes this server the only voter of a new cluster. The server keeps its state and all
      * log entries, including uncommitted ones.
      */
-    public void separate(String cluster) {
+    public void recoverAsSoleVoter(String cluster) {
         var replaced = new LinkedHashSet<>(predecessors);
         replaced.add(new Predecessor(clusterId, raftId));
         setPredecessors(List.copyOf(replaced));
-        log.separate(raftId, hardState.getTerm());
-        keepAddresses("");
+        log.appendSoleVoterConfiguration(raftId, hardState.getTerm());
+        writeAddresses("");
         bind(cluster, List.of());
     }
 
-    private void keepAddresses(String addresses) {
+    private void writeAddresses(String addresses) {
         store.put(NodeStore.META, ADDRESSES.getBytes(UTF_8), addresses.getBytes(UTF_8), true);
-        keepCopy(ADDRESSES, addresses);
-        keepCopy(CLUSTER_ID, clusterId);
+        backUpRow(ADDRESSES, addresses);
+        backUpRow(CLUSTER_ID, clusterId);
         store.copies().sync();
     }
 
@@ -241,9 +242,9 @@ public final class RaftStorage {
      */
     public SortedMap<String, InetSocketAddress> addresses() {
         SortedMap<String, InetSocketAddress> addresses = new TreeMap<>();
-        for (String line : row(ADDRESSES).lines().toList()) {
-            String[] words = line.split(" ", 3);
-            addresses.put(words[0], new InetSocketAddress(words[1], Integer.parseInt(words[2])));
+        for (String line : readMeta(ADDRESSES).lines().toList()) {
+            String[] fields = line.split(" ", 3);
+            addresses.put(fields[0], new InetSocketAddress(fields[1], Integer.parseInt(fields[2])));
         }
         return addresses;
     }
@@ -253,19 +254,19 @@ public final class RaftStorage {
      * immediately after a restart. Also rewrites the row backups that are needed to repair a
      * damaged database.
      */
-    public void keep(SortedMap<String, InetSocketAddress> addresses) {
+    public void saveAddresses(SortedMap<String, InetSocketAddress> addresses) {
         var lines = new StringBuilder();
-        addresses.forEach((raftId, at) -> {
-            String host = at.getAddress().getHostAddress();
-            lines.append(raftId + " " + host + " " + at.getPort() + "\n");
+        addresses.forEach((raftId, address) -> {
+            String host = address.getAddress().getHostAddress();
+            lines.append(raftId + " " + host + " " + address.getPort() + "\n");
         });
-        keepAddresses(lines.toString());
+        writeAddresses(lines.toString());
     }
 
     /** Stops the process immediately with a message for the operator. */
-    public void halt(String why) {
-        System.err.println("==> stopping server immediately: " + why);
-        LOG.error("stopping server immediately: reason=\"{}\"", why);
+    public void halt(String reason) {
+        System.err.println("==> stopping server immediately: " + reason);
+        LOG.error("stopping server immediately: reason=\"{}\"", reason);
         store.stop(4);
     }
 
@@ -273,13 +274,13 @@ public final class RaftStorage {
      * Stops the process immediately after an unrecoverable error, and reports the reason and cause
      * to the operator.
      */
-    public void halt(String why, Throwable cause) {
+    public void halt(String reason, Throwable cause) {
         String advice =
                 cause instanceof OutOfMemoryError
                         ? ": set " + HeapMonitor.setting(2 * HeapMonitor.ofProcess().max())
                         : "";
-        System.err.println("==> stopping server immediately: " + why + ": " + cause + advice);
-        LOG.error("stopping server immediately: reason=\"{}\"", why, cause);
+        System.err.println("==> stopping server immediately: " + reason + ": " + cause + advice);
+        LOG.error("stopping server immediately: reason=\"{}\"", reason, cause);
         store.stop(4);
     }
 

@@ -35,71 +35,72 @@ public final class RaftTimers implements RaftTimerFactory {
                 }
             };
 
-    private static final Scheduler HEARTBEATS = new Heartbeats();
+    private static final Scheduler HEARTBEATS = new HeartbeatScheduler();
 
-    private static final String BEFORE_NODE = "Timer-";
+    private static final String NODE_NAME_PREFIX = "Timer-";
 
-    private static final Map<String, ElectionBackoff> PATIENCE = new ConcurrentHashMap<>();
+    private static final Map<String, ElectionBackoff> BACKOFFS = new ConcurrentHashMap<>();
 
     /** The conditions under which a leader's quorum check may run, by node name. */
-    private static final Map<String, BooleanSupplier> LOOKS = new ConcurrentHashMap<>();
+    private static final Map<String, BooleanSupplier> QUORUM_CHECK_CONDITIONS =
+            new ConcurrentHashMap<>();
 
     /**
      * Registers a condition that postpones a node's quorum check for as long as it returns false.
      * Call this before the node starts.
      */
-    static void lookForQuorum(String name, BooleanSupplier isTime) {
-        LOOKS.put(name, isTime);
+    static void setQuorumCheckCondition(String name, BooleanSupplier condition) {
+        QUORUM_CHECK_CONDITIONS.put(name, condition);
     }
 
     /** Removes the state of a node that has stopped. */
-    static void forget(String name) {
-        LOOKS.remove(name);
-        PATIENCE.remove(name);
+    static void unregister(String name) {
+        QUORUM_CHECK_CONDITIONS.remove(name);
+        BACKOFFS.remove(name);
     }
 
     /** Returns the node's current multiplier for election and step-down timeouts. */
     static int factor(String name) {
-        return patience(name).factor(System.nanoTime());
+        return backoffFor(name).factor(System.nanoTime());
     }
 
     /** Records that the node has entered a new term. */
-    static void termBegins(String name) {
-        patience(name).begins(System.nanoTime());
+    static void onTermStarted(String name) {
+        backoffFor(name).onTermStarted(System.nanoTime());
     }
 
-    private static ElectionBackoff patience(String name) {
-        return PATIENCE.computeIfAbsent(node(name), first -> new ElectionBackoff());
+    private static ElectionBackoff backoffFor(String name) {
+        return BACKOFFS.computeIfAbsent(nodeName(name), first -> new ElectionBackoff());
     }
 
     /**
      * Extracts the node name from a timer name such as {@code JRaft-VoteTimer-NODE}. Returns any
      * other name unchanged.
      */
-    private static String node(String name) {
-        int before = name.indexOf(BEFORE_NODE);
-        return before < 0 ? name : name.substring(before + BEFORE_NODE.length());
+    private static String nodeName(String name) {
+        int prefixIndex = name.indexOf(NODE_NAME_PREFIX);
+        return prefixIndex < 0 ? name : name.substring(prefixIndex + NODE_NAME_PREFIX.length());
     }
 
     @Override
     public Timer getElectionTimer(boolean shared, String name) {
-        return new BackoffTimer(patience(name), false, () -> true);
+        return new BackoffTimer(backoffFor(name), false, () -> true);
     }
 
     @Override
     public Timer getVoteTimer(boolean shared, String name) {
-        return new BackoffTimer(patience(name), true, () -> true);
+        return new BackoffTimer(backoffFor(name), true, () -> true);
     }
 
     @Override
     public Timer getStepDownTimer(boolean shared, String name) {
-        String node = node(name);
+        String node = nodeName(name);
         return new BackoffTimer(
-                patience(name),
+                backoffFor(name),
                 false,
                 () -> {
-                    BooleanSupplier isTime = LOOKS.get(node);
-                    return isTime == null || isTime.getAsBoolean();
+                    BooleanSupplier condition = QUORUM_CHECK_CONDITIONS.get(node);
+                    return condition == null || condition.getAsBoolean();
                 });
     }
 
@@ -130,7 +131,7 @@ public final class RaftTimers implements RaftTimerFactory {
      * @param shouldRun a condition that postpones the task by another delay if it returns false
      */
     private record BackoffTimer(
-            ElectionBackoff backoff, boolean runsWhenElectionFails, BooleanSupplier isTime)
+            ElectionBackoff backoff, boolean firesOnFailedElection, BooleanSupplier shouldRun)
             implements Timer {
         /**
          * Schedules a task. Once the task has been postponed, the returned handle can no longer
@@ -138,22 +139,22 @@ public final class RaftTimers implements RaftTimerFactory {
          */
         @Override
         public Timeout newTimeout(TimerTask task, long delay, TimeUnit unit) {
-            long begun = System.nanoTime();
-            long wait = unit.toNanos(delay) * backoff.factor(begun);
+            long startNanos = System.nanoTime();
+            long delayNanos = unit.toNanos(delay) * backoff.factor(startNanos);
             return POOL.newTimeout(
                     timeout -> {
                         long now = System.nanoTime();
-                        backoff.ran(now - begun - wait, now);
-                        if (runsWhenElectionFails) {
-                            backoff.failed(now);
+                        backoff.onTimerFired(now - startNanos - delayNanos, now);
+                        if (firesOnFailedElection) {
+                            backoff.onElectionFailed(now);
                         }
-                        if (isTime.getAsBoolean()) {
+                        if (shouldRun.getAsBoolean()) {
                             task.run(timeout);
                         } else {
                             newTimeout(task, delay, unit);
                         }
                     },
-                    wait,
+                    delayNanos,
                     TimeUnit.NANOSECONDS);
         }
 
@@ -163,8 +164,8 @@ public final class RaftTimers implements RaftTimerFactory {
         }
     }
 
-    private static final class Heartbeats extends TimerManager {
-        Heartbeats() {
+    private static final class HeartbeatScheduler extends TimerManager {
+        HeartbeatScheduler() {
             super(1, "raft-heartbeat-");
         }
 
@@ -176,8 +177,8 @@ public final class RaftTimers implements RaftTimerFactory {
         public ScheduledFuture<?> schedule(Runnable command, long delay, TimeUnit unit) {
             long nanos = unit.toNanos(delay);
             long grid = Math.max(1, Long.highestOneBit(nanos) / 2);
-            long late = Math.floorMod(System.nanoTime() + nanos + grid / 2, grid) - grid / 2;
-            return super.schedule(command, nanos - late, TimeUnit.NANOSECONDS);
+            long offsetNanos = Math.floorMod(System.nanoTime() + nanos + grid / 2, grid) - grid / 2;
+            return super.schedule(command, nanos - offsetNanos, TimeUnit.NANOSECONDS);
         }
 
         @Override

@@ -22,9 +22,9 @@ final class SnapshotDownloader extends SnapshotCopier {
     private final String uri;
     private final SnapshotCopierOptions options;
     private final Path file;
-    private final IOFunction<Path, SnapshotReader> taker;
+    private final IOFunction<Path, SnapshotReader> installer;
     private final Thread thread =
-            Thread.ofPlatform().daemon().name("raft-fetch").unstarted(this::fetch);
+            Thread.ofPlatform().daemon().name("raft-fetch").unstarted(this::download);
 
     private volatile @Nullable SnapshotReader reader;
 
@@ -32,16 +32,16 @@ final class SnapshotDownloader extends SnapshotCopier {
             String uri,
             SnapshotCopierOptions options,
             Path file,
-            IOFunction<Path, SnapshotReader> taker) {
+            IOFunction<Path, SnapshotReader> installer) {
         // JRaft requires a port after the Raft ID.
         this.uri = uri.replaceFirst("/([0-9]+)$", ":" + JraftNode.NO_PORT + "/$1");
         this.options = options;
         this.file = file;
-        this.taker = taker;
+        this.installer = installer;
     }
 
-    static String uri(String raftId, long offer) {
-        return "remote://" + raftId + "/" + offer;
+    static String uri(String raftId, long readerId) {
+        return "remote://" + raftId + "/" + readerId;
     }
 
     @Override
@@ -49,14 +49,14 @@ final class SnapshotDownloader extends SnapshotCopier {
         thread.start();
     }
 
-    private void fetch() {
-        var peer = new RemoteFileCopier();
+    private void download() {
+        var copier = new RemoteFileCopier();
         try {
-            if (!peer.init(uri, null, options)) {
+            if (!copier.init(uri, null, options)) {
                 throw new IOException("no connection to the peer");
             }
             try (Session copy =
-                    peer.startCopyToFile("snapshot", file.toString(), new CopyOptions())) {
+                    copier.startCopyToFile("snapshot", file.toString(), new CopyOptions())) {
                 copy.join();
                 if (!copy.status().isOk()) {
                     throw new IOException(copy.status().getErrorMsg());
@@ -65,7 +65,7 @@ final class SnapshotDownloader extends SnapshotCopier {
             try (var channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
                 channel.force(true);
             }
-            reader = taker.apply(file);
+            reader = installer.apply(file);
         } catch (IOException | InterruptedException | RuntimeException e) {
             setError(RaftError.EINTERNAL, "failed to download snapshot: %s", e);
         }

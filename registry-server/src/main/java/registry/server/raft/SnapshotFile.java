@@ -87,7 +87,7 @@ public final class SnapshotFile {
      * Returns whether a file starts with the magic number of a Raft snapshot. Returns false for an
      * archive created by {@code registry snapshot save}.
      */
-    public static boolean isAt(Path file) throws IOException {
+    public static boolean isSnapshotFile(Path file) throws IOException {
         if (!Files.isRegularFile(file)) {
             return false;
         }

@@ -9,23 +9,23 @@ import java.util.concurrent.atomic.AtomicLong;
  */
 final class SnapshotPolicy {
     /** The write rate, in bytes per second, below which the server counts as idle. */
-    private static final long QUIET_BYTES = 512 << 10;
+    private static final long IDLE_BYTES_PER_SECOND = 512 << 10;
 
     /**
      * The log size below which an early snapshot is not worthwhile. Replaying 1,000 registrations
      * takes about 0.1 s.
      */
-    private static final long FEW_BYTES = 1 << 20;
+    private static final long MIN_EARLY_SNAPSHOT_LOG_BYTES = 1 << 20;
 
     /** The snapshot size from which early snapshots are no longer taken. */
     private static final long SMALL_STATE_BYTES = 16 << 20;
 
     private final long snapshotBytes;
     private final Runnable request;
-    private final AtomicLong applied = new AtomicLong();
+    private final AtomicLong appliedBytes = new AtomicLong();
     private final AtomicBoolean requested = new AtomicBoolean();
     private volatile long snapshotSize;
-    private long appliedASecondAgo;
+    private long appliedBytesAtLastCheck;
 
     /**
      * Creates a policy.
@@ -41,17 +41,17 @@ final class SnapshotPolicy {
 
     /** Returns the total size of the commands applied since the last snapshot. */
     long bytesSinceSnapshot() {
-        return applied.get();
+        return appliedBytes.get();
     }
 
-    void applied(int bytes) {
-        applied.addAndGet(bytes);
+    void onApplied(int bytes) {
+        appliedBytes.addAndGet(bytes);
     }
 
     /** Requests a snapshot if enough log has accumulated. */
-    void look() {
+    void requestIfDue() {
         // The threshold grows with the state, so that writing snapshots does not dominate the I/O.
-        if (applied.get() >= Math.max(snapshotBytes, snapshotSize)) {
+        if (appliedBytes.get() >= Math.max(snapshotBytes, snapshotSize)) {
             requestOnce();
         }
     }
@@ -61,13 +61,13 @@ final class SnapshotPolicy {
      * restarts, because loading a small snapshot is faster than replaying the log. Call this every
      * second.
      */
-    void lookForQuiet() {
-        long bytes = applied.get();
-        boolean quiet = bytes - appliedASecondAgo < QUIET_BYTES;
-        appliedASecondAgo = bytes;
-        if (quiet
+    void requestIfIdle() {
+        long bytes = appliedBytes.get();
+        boolean idle = bytes - appliedBytesAtLastCheck < IDLE_BYTES_PER_SECOND;
+        appliedBytesAtLastCheck = bytes;
+        if (idle
                 && snapshotSize < SMALL_STATE_BYTES
-                && bytes >= Math.max(FEW_BYTES, snapshotSize / 2)) {
+                && bytes >= Math.max(MIN_EARLY_SNAPSHOT_LOG_BYTES, snapshotSize / 2)) {
             requestOnce();
         }
     }
@@ -79,17 +79,17 @@ final class SnapshotPolicy {
     }
 
     /** Records the start of a snapshot that covers {@code coveredBytes} of the log. */
-    void begun(long covered) {
-        applied.addAndGet(-covered);
+    void onSnapshotStarted(long coveredBytes) {
+        appliedBytes.addAndGet(-coveredBytes);
     }
 
-    void written(long size) {
+    void onSnapshotWritten(long size) {
         snapshotSize = size;
     }
 
     /** Records that the state was restored from a snapshot of {@code size} bytes. */
-    void loaded(long size) {
-        applied.set(0);
+    void onSnapshotLoaded(long size) {
+        appliedBytes.set(0);
         snapshotSize = size;
     }
 
@@ -97,10 +97,10 @@ final class SnapshotPolicy {
      * Records that the requested snapshot has finished or was skipped. Unless it succeeded, the
      * threshold is not checked again until the next command or idle check.
      */
-    void ended(boolean well) {
+    void onSnapshotFinished(boolean succeeded) {
         requested.set(false);
-        if (well) {
-            look();
+        if (succeeded) {
+            requestIfDue();
         }
     }
 }

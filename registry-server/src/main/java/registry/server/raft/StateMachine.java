@@ -30,7 +30,7 @@ public interface StateMachine {
      * here rather than after each command. Otherwise a server that is catching up on thousands of
      * commands would respond to its clients repeatedly and fall further behind.
      */
-    default void applied() {}
+    default void onBatchApplied() {}
 
     /** Returns a view of the current state without copying it. */
     Snapshot snapshot();
@@ -42,10 +42,10 @@ public interface StateMachine {
      * Signals that this server has become the leader. Called before any command of {@code term} is
      * applied.
      */
-    void leading(long term);
+    void onLeadershipAcquired(long term);
 
     /** Signals that this server has lost leadership. */
-    void following();
+    void onLeadershipLost();
 
     /** Returns the highest feature level that this state machine can apply. */
     default int supportedFeatureLevel() {

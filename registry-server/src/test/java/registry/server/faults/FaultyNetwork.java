@@ -140,7 +140,8 @@ final class FaultyNetwork implements AutoCloseable {
                 String from =
                         doors.keySet().stream()
                                 .filter(name ->
-                                        id.equals("id-" + name) || RaftStorage.isOf(id, name))
+                                        id.equals("id-" + name)
+                                                || RaftStorage.belongsToNode(id, name))
                                 .findFirst()
                                 .orElseThrow(() -> new IOException("unknown caller " + id));
                 connect(new Way(from, to), caller, in);

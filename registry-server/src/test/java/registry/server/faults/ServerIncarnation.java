@@ -128,7 +128,7 @@ final class ServerIncarnation implements AutoCloseable {
     }
 
     void handOver() {
-        consensus.handOver();
+        consensus.relinquishLeadership();
     }
 
     /** How many snapshots of others it has taken over. */
@@ -195,8 +195,8 @@ final class ServerIncarnation implements AutoCloseable {
         }
 
         @Override
-        public void applied() {
-            fsm.applied();
+        public void onBatchApplied() {
+            fsm.onBatchApplied();
         }
 
         @Override
@@ -213,13 +213,13 @@ final class ServerIncarnation implements AutoCloseable {
         }
 
         @Override
-        public void leading(long term) {
-            fsm.leading(term);
+        public void onLeadershipAcquired(long term) {
+            fsm.onLeadershipAcquired(term);
         }
 
         @Override
-        public void following() {
-            fsm.following();
+        public void onLeadershipLost() {
+            fsm.onLeadershipLost();
         }
     }
 

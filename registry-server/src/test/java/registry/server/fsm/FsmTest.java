@@ -134,10 +134,10 @@ class FsmTest {
         fsm.apply(1, CommandCodec.encode(set("a"), 0, 0));
         fsm.apply(2, CommandCodec.encode(set("b"), 0, 0));
         assertThat(woken).isEmpty();
-        fsm.applied();
+        fsm.onBatchApplied();
         assertThat(woken).containsExactly(waiter);
         store.watches().register(List.of("kv"), waiter);
-        fsm.applied();
+        fsm.onBatchApplied();
         assertThat(woken).hasSize(1);
     }
 
@@ -154,12 +154,12 @@ class FsmTest {
     void aLeadersTimeGoesOnFromTheStateItTookOver() {
         fsm.apply(1, CommandCodec.encode(set("a"), 1000, 0));
         nanos.set(5_000_000_000L);
-        fsm.leading(2);
+        fsm.onLeadershipAcquired(2);
         assertThat(fsm.leadingTerm()).isEqualTo(2);
         assertThat(fsm.time()).isEqualTo(1000);
         nanos.addAndGet(250_000_000L);
         assertThat(fsm.time()).isEqualTo(1250);
-        fsm.following();
+        fsm.onLeadershipLost();
         assertThat(fsm.leadingTerm()).isZero();
         assertThat(fsm.time()).isEqualTo(1000);
     }

@@ -17,43 +17,43 @@ class ElectionBackoffTest {
     @Test
     void nothingIsLongerThanPlannedAtFirst() {
         assertThat(electionBackoff.factor(now)).isEqualTo(1);
-        electionBackoff.ran(MILLISECONDS.toNanos(50), now);
+        electionBackoff.onTimerFired(MILLISECONDS.toNanos(50), now);
         assertThat(electionBackoff.factor(now)).isEqualTo(1);
     }
 
     @Test
     void eachElectionThatFailsDoublesUpToALimit() {
         for (int factor : new int[] {2, 4, 8, 16, 16}) {
-            electionBackoff.failed(now);
+            electionBackoff.onElectionFailed(now);
             assertThat(electionBackoff.factor(now)).isEqualTo(factor);
         }
     }
 
     @Test
     void whoIsHeldUpHimselfWaitsLonger() {
-        electionBackoff.ran(MILLISECONDS.toNanos(300), now);
-        electionBackoff.ran(MILLISECONDS.toNanos(300), now);
+        electionBackoff.onTimerFired(MILLISECONDS.toNanos(300), now);
+        electionBackoff.onTimerFired(MILLISECONDS.toNanos(300), now);
         assertThat(electionBackoff.factor(now)).isEqualTo(2);
     }
 
     @Test
     void whoMissesOneLeaderAfterTheOtherWaitsLonger() {
-        electionBackoff.begins(now);
+        electionBackoff.onTermStarted(now);
         assertThat(electionBackoff.factor(now)).isEqualTo(1);
-        electionBackoff.begins(now + SECONDS.toNanos(10));
+        electionBackoff.onTermStarted(now + SECONDS.toNanos(10));
         assertThat(electionBackoff.factor(now + SECONDS.toNanos(10))).isEqualTo(2);
-        electionBackoff.begins(now + SECONDS.toNanos(60));
+        electionBackoff.onTermStarted(now + SECONDS.toNanos(60));
         assertThat(electionBackoff.factor(now + SECONDS.toNanos(60))).isEqualTo(1);
     }
 
     @Test
     void itIsForgottenWhenAllIsQuiet() {
-        electionBackoff.failed(now);
-        electionBackoff.failed(now);
+        electionBackoff.onElectionFailed(now);
+        electionBackoff.onElectionFailed(now);
         assertThat(electionBackoff.factor(now + SECONDS.toNanos(4))).isEqualTo(4);
         assertThat(electionBackoff.factor(now + SECONDS.toNanos(6))).isEqualTo(2);
         assertThat(electionBackoff.factor(now + SECONDS.toNanos(11))).isEqualTo(1);
-        electionBackoff.failed(now + SECONDS.toNanos(11));
+        electionBackoff.onElectionFailed(now + SECONDS.toNanos(11));
         assertThat(electionBackoff.factor(now + SECONDS.toNanos(11))).isEqualTo(2);
     }
 
@@ -73,13 +73,13 @@ class ElectionBackoffTest {
     @Test
     void aLookForTheQuorumThatIsPutOffComesLater() throws Exception {
         var asked = new AtomicInteger();
-        RaftTimers.lookForQuorum("<c>", () -> asked.incrementAndGet() == 4);
+        RaftTimers.setQuorumCheckCondition("<c>", () -> asked.incrementAndGet() == 4);
         try {
             Timer looks = new RaftTimers().getStepDownTimer(false, "JRaft-StepDownTimer-<c>");
             assertThat(ranAfterMillis(looks, 50)).isGreaterThanOrEqualTo(200);
             assertThat(asked).hasValue(4);
         } finally {
-            RaftTimers.forget("<c>");
+            RaftTimers.unregister("<c>");
         }
     }
 

@@ -184,7 +184,8 @@ class JraftNodeTest {
         try (NodeStore store = NodeStore.open(tmp)) {
             RaftStorage disk = new RaftStorage(store, tmp, "n1");
             disk.bind("c1", List.of());
-            disk.keep(new TreeMap<>(Map.of("r2", new InetSocketAddress("10.0.0.2", 8300))));
+            disk.saveAddresses(
+                    new TreeMap<>(Map.of("r2", new InetSocketAddress("10.0.0.2", 8300))));
         }
         List<RowBackups.Row> copies = new RowBackups(tmp).read();
         assertThat(RaftStorage.clusterId(copies)).isEqualTo("c1");
@@ -303,7 +304,10 @@ class JraftNodeTest {
             await().atMost(30, SECONDS).until(consensus::isReadyLeader);
             byte[] large = RecordingStateMachine.command(0, 200_000);
             List<CompletableFuture<Object>> accepted =
-                    proposeAll(consensus, RecordingStateMachine.command(0, 0), JraftOptions.QUEUE);
+                    proposeAll(
+                            consensus,
+                            RecordingStateMachine.command(0, 0),
+                            JraftOptions.MAX_PENDING_COMMANDS);
             accepted.addAll(proposeAll(consensus, large, 400));
             permits.release(accepted.size());
             accepted.forEach(CompletableFuture::join);
@@ -490,15 +494,20 @@ class JraftNodeTest {
 
     @Test
     void onlyWhatNeverEnteredTheLogIsToldAsSuch() {
-        assertThat(Proposal.refusal(new Status(RaftError.EPERM, "Is not leader.")).kind())
+        assertThat(Proposal.toApiException(new Status(RaftError.EPERM, "Is not leader.")).kind())
                 .isEqualTo(Kind.NO_LEADER);
-        assertThat(Proposal.refusal(new Status(RaftError.EPERM, "Leader stepped down")).kind())
+        assertThat(
+                        Proposal.toApiException(new Status(RaftError.EPERM, "Leader stepped down"))
+                                .kind())
                 .isEqualTo(Kind.UNKNOWN);
         assertThat(
-                        Proposal.refusal(new Status(RaftError.EBUSY, "Node x log manager is busy."))
+                        Proposal.toApiException(
+                                        new Status(RaftError.EBUSY, "Node x log manager is busy."))
                                 .kind())
                 .isEqualTo(Kind.OVERLOADED);
-        assertThat(Proposal.refusal(new Status(RaftError.EIO, "Corrupted LogStorage")).kind())
+        assertThat(
+                        Proposal.toApiException(new Status(RaftError.EIO, "Corrupted LogStorage"))
+                                .kind())
                 .isEqualTo(Kind.UNKNOWN);
     }
 
@@ -533,13 +542,13 @@ class JraftNodeTest {
         }
 
         @Override
-        public void leading(long term) {
-            ledger.leading(term);
+        public void onLeadershipAcquired(long term) {
+            ledger.onLeadershipAcquired(term);
         }
 
         @Override
-        public void following() {
-            ledger.following();
+        public void onLeadershipLost() {
+            ledger.onLeadershipLost();
         }
     }
 

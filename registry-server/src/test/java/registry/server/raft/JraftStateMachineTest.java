@@ -69,12 +69,12 @@ final class JraftStateMachineTest {
         public void load(InputStream in) {}
 
         @Override
-        public void leading(long term) {
+        public void onLeadershipAcquired(long term) {
             calls.add("leading " + term);
         }
 
         @Override
-        public void following() {
+        public void onLeadershipLost() {
             calls.add("following");
         }
     }

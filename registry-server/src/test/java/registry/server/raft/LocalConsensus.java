@@ -28,7 +28,7 @@ public final class LocalConsensus implements Consensus {
 
     public LocalConsensus(StateMachine stateMachine) {
         this.stateMachine = stateMachine;
-        stateMachine.leading(term);
+        stateMachine.onLeadershipAcquired(term);
     }
 
     /** For the constructor of a server; the consensus made is put into {@code into}. */
@@ -44,7 +44,7 @@ public final class LocalConsensus implements Consensus {
         var result = new CompletableFuture<Object>();
         uncommitted.add(() -> {
             Object value = stateMachine.apply(++index, command);
-            stateMachine.applied();
+            stateMachine.onBatchApplied();
             result.complete(value);
         });
         if (!stalled) {
@@ -96,13 +96,13 @@ public final class LocalConsensus implements Consensus {
     public synchronized void follow(String leader) {
         followed = leader;
         leading = false;
-        stateMachine.following();
+        stateMachine.onLeadershipLost();
     }
 
     /** Leads again, in a new term. */
     public synchronized void elect() {
         leading = true;
-        stateMachine.leading(++term);
+        stateMachine.onLeadershipAcquired(++term);
     }
 
     @Override

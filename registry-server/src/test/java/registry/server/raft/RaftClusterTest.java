@@ -241,7 +241,7 @@ class RaftClusterTest {
                         leader().consensus.members().progress(peer -> peer).stream()
                                 .anyMatch(followerProgress ->
                                         followerProgress.raftId().equals(newcomer.raftId)
-                                                && followerProgress.answers()));
+                                                && followerProgress.responsive()));
         try {
             assertThat(leader().consensus.members().readyLearners()).isEmpty();
         } finally {

@@ -77,7 +77,7 @@ class RaftConnectionsTest {
 
     private static Protocol silent(String self) {
         return new Protocol(
-                RaftConnections.SERVICE,
+                RaftConnections.PROTOCOL_ID,
                 self,
                 (PeerConnection.Request request) -> {},
                 1 << 20,
@@ -118,7 +118,7 @@ class RaftConnectionsTest {
             var theirs = new RaftConnections("other", 1, other, this::address);
             theirs.connectOnly(Set.of("me"));
             await().until(() -> theirs.isConnected("me"));
-            theirs.sayLeaving();
+            theirs.announceLeave();
             await().until(() -> connections.leaving().equals(Set.of("other")));
             theirs.close();
             var next = new RaftConnections("other", 1, back, this::address);
@@ -180,8 +180,8 @@ class RaftConnectionsTest {
 
     private static Message send(PeerDialer to, AppendEntriesRequest request) throws Exception {
         await().atMost(30, SECONDS).until(() -> to.connection() != null);
-        byte type = RaftMessages.number(request);
-        return RaftMessages.unwrap(
+        byte type = RaftMessages.typeNumber(request);
+        return RaftMessages.decodeReply(
                 Objects.requireNonNull(to.connection())
                         .call(type, request.toByteArray(), 60_000, 0)
                         .get(30, SECONDS));

@@ -11,7 +11,7 @@ public final class RaftMessagesFuzzer {
 
     public static void fuzzerInitialize() throws IOException {
         Corpus.add(
-                RaftMessages.wrap(
+                RaftMessages.encodeReply(
                         RpcRequests.AppendEntriesRequest.newBuilder()
                                 .setGroupId("g")
                                 .setServerId("a")
@@ -25,7 +25,7 @@ public final class RaftMessagesFuzzer {
 
     public static void fuzzerTestOneInput(byte[] input) {
         try {
-            RaftMessages.wrap(RaftMessages.unwrap(input));
+            RaftMessages.encodeReply(RaftMessages.decodeReply(input));
         } catch (InvalidProtocolBufferException expected) {
             // Malformed.
         }

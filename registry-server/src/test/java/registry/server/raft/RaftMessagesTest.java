@@ -41,7 +41,7 @@ class RaftMessagesTest {
                         ReadIndexRequest.getDefaultInstance(),
                         ReadIndexResponse.getDefaultInstance());
         for (int i = 0; i < byNumber.size(); i++) {
-            assertThat(RaftMessages.number(byNumber.get(i))).isEqualTo((byte) i);
+            assertThat(RaftMessages.typeNumber(byNumber.get(i))).isEqualTo((byte) i);
         }
     }
 }

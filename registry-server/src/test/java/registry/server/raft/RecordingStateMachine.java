@@ -74,13 +74,13 @@ final class RecordingStateMachine implements StateMachine {
     }
 
     @Override
-    public synchronized void leading(long term) {
+    public synchronized void onLeadershipAcquired(long term) {
         leadingTerm = term;
         events.add("leading " + term + " after " + lastIndex);
     }
 
     @Override
-    public synchronized void following() {
+    public synchronized void onLeadershipLost() {
         leadingTerm = 0;
         events.add("following");
     }

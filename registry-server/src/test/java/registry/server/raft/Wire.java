@@ -43,7 +43,7 @@ public final class Wire {
     /** Whether a reply grants what was asked for. */
     public static boolean grants(byte[] reply) {
         try {
-            return RaftMessages.unwrap(reply) instanceof RequestVoteResponse vote
+            return RaftMessages.decodeReply(reply) instanceof RequestVoteResponse vote
                     && vote.getGranted();
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalArgumentException(e);

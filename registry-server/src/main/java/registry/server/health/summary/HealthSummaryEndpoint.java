@@ -233,7 +233,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
 
     /** Returns the addresses of the live voters to which this server has no connection. */
     private SortedSet<String> disconnected() {
-        Set<String> unreached = consensus.unreached();
+        Set<String> unreached = consensus.unreachableVoters();
         return consensus.peers().stream()
                 .filter(peer -> !missingVoters.containsKey(peer.node()))
                 .map(Consensus.Peer::address)
