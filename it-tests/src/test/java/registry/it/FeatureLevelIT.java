@@ -22,15 +22,15 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
 
 /**
- * Runs two builds in one cluster. The newer one is this distribution plus {@code TrialFeature},
- * which has feature level 2.
+ * Runs two builds in one cluster. The newer one is this distribution plus {@code TrialFeature} at
+ * feature level 100, which is above the level of any release.
  */
 final class FeatureLevelIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(120);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
     private static final Path SERVER_SOURCES = Path.of("../registry-server/src");
     private static final String TOO_OLD =
-            "the cluster requires feature level 2, but this server supports only level 1";
+            "the cluster requires feature level 100, but this server supports only level";
 
     @TempDir Path tmp;
 
@@ -51,12 +51,14 @@ final class FeatureLevelIT {
             List.of(s1, s2, s3).forEach(AgentProcess::spawn);
             List.of(s1, s2, s3).forEach(AgentProcess::awaitReady);
             makeLeader(s1, "s1");
-            awaitRecordedLevels("{s1=2, s2=2, s3=2}", s1, s2, s3);
+            awaitRecordedLevels("s1=100, s2=100, s3=100", s1, s2, s3);
 
             // A rolled-back server follows the newer leader, and blocks only the new feature.
             restart(s3, older);
-            awaitRecordedLevels("{s1=2, s2=2, s3=1}", s1);
-            assertThat(put(s1, "/v1/trial/a")).contains("s3 (level 1)", "\"registry leave\" on s3");
+            awaitRecordedLevels("s1=100, s2=100, s3=\\d{1,2}", s1);
+            assertThat(put(s1, "/v1/trial/a"))
+                    .containsPattern("s3 \\(level \\d+\\)")
+                    .contains("\"registry leave\" on s3");
             assertThat(put(s1, "/v1/kv/mixed")).isEqualTo("true");
             awaitStaleRead(s3, "/v1/kv/mixed", "mixed");
 
@@ -64,15 +66,14 @@ final class FeatureLevelIT {
             await().atMost(TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(put(s1, "/v1/trial/a"))
-                                    .contains(
-                                            "s3 (level 1, unreachable)", "raft remove-peer -id="));
+                                    .contains(", unreachable)", "raft remove-peer -id="));
             assertThat(put(s1, "/v1/kv/degraded")).isEqualTo("true");
             assertThat(s1.cli("info").out())
-                    .contains("feature_level_required = 1", "feature_level_supported = 2");
+                    .contains("feature_level_required = 1", "feature_level_supported = 100");
 
             // The next leader knows from the replicated state that the stopped server was upgraded.
             restart(s3, newer);
-            awaitRecordedLevels("{s1=2, s2=2, s3=2}", s1);
+            awaitRecordedLevels("s1=100, s2=100, s3=100", s1);
             s3.kill();
             makeLeader(s2, "s2");
             assertThat(put(s2, "/v1/trial/used")).isEqualTo("true");
@@ -125,7 +126,9 @@ final class FeatureLevelIT {
                                 .contains("\"Key\":\"" + key + "\""));
     }
 
-    /** Waits until the last levels that one of the servers has recorded are the expected ones. */
+    /**
+     * Waits until the last levels that one of the servers has recorded match a regular expression.
+     */
     private static void awaitRecordedLevels(String levels, AgentProcess... leaders) {
         await().atMost(TIMEOUT)
                 .until(() ->
@@ -136,7 +139,7 @@ final class FeatureLevelIT {
                                                 .filter(line ->
                                                         line.contains("recorded feature levels"))
                                                 .reduce("", (_, last) -> last)
-                                                .contains(levels)));
+                                                .matches(".*\\{" + levels + "}.*")));
     }
 
     private static void makeLeader(AgentProcess server, String name) {
@@ -193,8 +196,16 @@ final class FeatureLevelIT {
                         features.replace(
                                 "new KvFeature(),",
                                 "new KvFeature(), new registry.server.upgrade.TrialFeature(),"));
-        Path trial = SERVER_SOURCES.resolve("test/java/registry/server/upgrade/TrialFeature.java");
+
         Path classes = tmp.resolve("classes");
+        String trialSource =
+                Files.readString(
+                        SERVER_SOURCES.resolve(
+                                "test/java/registry/server/upgrade/TrialFeature.java"));
+        Path trial =
+                Files.writeString(
+                        tmp.resolve("TrialFeature.java"),
+                        trialSource.replace("LEVEL = 2;", "LEVEL = 100;"));
         String[] arguments = {
             "-proc:none",
             "-parameters",

@@ -18,6 +18,7 @@ import registry.api.KvWrite;
 import registry.common.os.HeapMonitor;
 import registry.server.catalog.CatalogOp;
 import registry.server.kv.KvOp;
+import registry.server.state.FeatureLevels;
 import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.StateStore;
@@ -187,8 +188,7 @@ class FsmTest {
         assertThatThrownBy(() -> fsm.load(new ByteArrayInputStream(newer)))
                 .isInstanceOf(IllegalStateException.class);
         assertThat(halted)
-                .containsExactly(
-                        "the cluster requires feature level 9, but this server supports only level 1; upgrade this server");
+                .containsExactly(FeatureLevels.tooOldMessage(9, Features.SUPPORTED_LEVEL));
         byte[] cut = java.util.Arrays.copyOf(good, good.length - 3);
         assertThatThrownBy(() -> fsm.load(new ByteArrayInputStream(cut)))
                 .isInstanceOf(IOException.class);

@@ -21,8 +21,8 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * A feature of level 2 with a table, a command and two routes. {@code FeatureLevelIT} compiles it
- * into a second distribution, which stands for the next release.
+ * A feature above the base level, with a table, a command and two routes. {@code FeatureLevelIT}
+ * compiles it into a second distribution, which stands for the next release.
  */
 public final class TrialFeature implements Feature {
     static final int LEVEL = 2;
