@@ -57,6 +57,7 @@ class ArchitectureTest {
                                     "registry.api..",
                                     "registry.common..",
                                     "org.pcollections..",
+                                    "com.google.errorprone.annotations..",
                                     "com.fasterxml.jackson..",
                                     "org.jspecify.."));
 
