@@ -72,7 +72,15 @@ final class StatusCommand {
                 text(row, "drained"),
                 text(row, "skipped"),
                 row.path("stale").asBoolean() ? " stale (serving the last known instances)" : "");
-        row.path("servers").forEach(server -> printLine("  %s", server.asText()));
+        for (JsonNode server : row.path("servers")) {
+            printLine(
+                    "  %s %s %s %s weight=%s",
+                    text(server, "name"),
+                    text(server, "address"),
+                    text(server, "instance"),
+                    text(server, "state"),
+                    text(server, "weight"));
+        }
         if (row.hasNonNull("error")) {
             printLine("  query error: %s", text(row, "error"));
         }

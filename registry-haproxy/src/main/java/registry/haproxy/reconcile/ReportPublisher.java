@@ -43,6 +43,12 @@ public final class ReportPublisher implements Runnable {
     private static final int MAX_SERVICES = 500;
     private static final int MAX_DIFFERENCES = 20;
 
+    /** The fields of a service that only the traffic view of the web UI needs. */
+    private static final List<String> DETAILS = List.of("servers", "routes");
+
+    /** The limit for the {@link #DETAILS} of all services, a quarter of a KV value's limit. */
+    private static final int MAX_DETAIL_BYTES = 128 * 1024;
+
     private final Path dataDir;
     private final Supplier<List<RegistryClient>> agents;
     private final Supplier<JsonNode> report;
@@ -167,11 +173,22 @@ public final class ReportPublisher implements Runnable {
         bounded.remove("errors");
         ArrayNode services = bounded.withArray("services");
         bounded.put("omittedServices", truncate(services, MAX_SERVICES));
-        for (JsonNode service : services) {
-            int omitted = truncate((ArrayNode) service.get("differences"), MAX_DIFFERENCES);
-            ((ObjectNode) service)
-                    .put("omittedDifferences", omitted)
-                    .remove(List.of("lastResponseAt", "servers"));
+        int remainingBytes = MAX_DETAIL_BYTES;
+        for (JsonNode each : services) {
+            var service = (ObjectNode) each;
+            service.put(
+                    "omittedDifferences",
+                    truncate(service.withArray("differences"), MAX_DIFFERENCES));
+            service.remove("lastResponseAt");
+            int detailBytes =
+                    DETAILS.stream()
+                            .mapToInt(field -> Json.write(service.withArray(field)).length)
+                            .sum();
+            if (detailBytes <= remainingBytes) {
+                remainingBytes -= detailBytes;
+            } else {
+                service.put("detailsOmitted", true).remove(DETAILS);
+            }
         }
         return bounded;
     }

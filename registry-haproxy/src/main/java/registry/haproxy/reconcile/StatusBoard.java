@@ -18,6 +18,8 @@ import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.AtomicFile;
 import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.FrontendConfig;
+import registry.haproxy.config.ControllerConfig.Route;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.ErrorRateTracker;
 import registry.haproxy.runtime.Slot;
@@ -128,6 +130,7 @@ public final class StatusBoard {
             }
             List<Slot> slots = actual.getOrDefault(service.key(), List.of());
             ObjectNode row = of(service, desired.view(service), slots, errorRates);
+            row.set("routes", routes(config, service));
             ServiceConfig last = service;
             while (last.standby() != null && !hasServerUp(actual, last.standby())) {
                 last = Objects.requireNonNull(byKey.get(last.standby()));
@@ -144,6 +147,33 @@ public final class StatusBoard {
     /** Writes the latest report to the data directory. May be called from any thread. */
     void save() throws IOException {
         AtomicFile.write(file, Json.writePretty(latest));
+    }
+
+    /** Returns the generated frontends that send requests to a service, with their conditions. */
+    static ArrayNode routes(ControllerConfig config, ServiceConfig service) {
+        ArrayNode routes = Json.mapper().createArrayNode();
+        if (!service.bind().isEmpty()) {
+            addRoute(routes, service.key() + ":in", service.bind());
+        }
+        for (FrontendConfig frontend : config.frontends()) {
+            for (Route route : service.routes()) {
+                if (route.frontend().equals(frontend.key())) {
+                    ObjectNode added = addRoute(routes, frontend.key(), frontend.bind());
+                    route.hosts().forEach(added.putArray("hosts")::add);
+                    route.paths().forEach(added.putArray("paths")::add);
+                }
+            }
+            if (service.key().equals(frontend.defaultService())) {
+                addRoute(routes, frontend.key(), frontend.bind());
+            }
+        }
+        return routes;
+    }
+
+    private static ObjectNode addRoute(ArrayNode routes, String frontend, List<String> bind) {
+        ObjectNode route = routes.addObject().put("frontend", frontend);
+        bind.forEach(route.putArray("bind")::add);
+        return route;
     }
 
     private static boolean hasServerUp(Map<String, List<Slot>> actual, String key) {
@@ -185,8 +215,12 @@ public final class StatusBoard {
             }
             String serverState = slot.isUp() ? slot.isDraining() ? "drained" : "up" : "down";
             row.put(serverState, row.get(serverState).intValue() + 1);
-            String description = slot.name() + " " + server.endpoint() + " " + server.name();
-            servers.add(description + " " + serverState + " weight=" + slot.weight());
+            servers.addObject()
+                    .put("name", slot.name())
+                    .put("instance", server.name())
+                    .put("address", server.endpoint().toString())
+                    .put("state", serverState)
+                    .put("weight", slot.weight());
             if (serverState.equals("down")) {
                 add(
                         differences,

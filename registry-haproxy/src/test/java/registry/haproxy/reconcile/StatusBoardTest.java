@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
@@ -130,6 +131,57 @@ class StatusBoardTest {
                 .containsExactly("n2/web down", "n4/web missing", "srv5 extra", "n0/web skipped");
         assertThat(web.path("differences").path(0).path("reason").asText())
                 .isEqualTo("connection failed");
+    }
+
+    @Test
+    void publishesStateAndWeightOfEachServer() {
+        JsonNode web =
+                report(config(1), 2, List.of(slot(1, 1, 0, 2, 6), slot(2, 2, 8, 2, 6)))
+                        .at("/services/0");
+
+        assertThat(web.path("servers"))
+                .extracting(JsonNode::toString)
+                .containsExactly(
+                        "{\"name\":\"srv1\",\"instance\":\"n1/web\",\"address\":\"10.0.0.1:80\",\"state\":\"up\",\"weight\":1}",
+                        "{\"name\":\"srv2\",\"instance\":\"n2/web\",\"address\":\"10.0.0.2:80\",\"state\":\"drained\",\"weight\":1}");
+    }
+
+    @Test
+    void listsOwnFrontendRoutesAndDefaultRoute() {
+        ControllerConfig config =
+                ConfigReader.parse(
+                        directory.resolve("in.yaml"),
+                        """
+                        data_dir: data
+                        frontends:
+                          public: {bind: ":80", default: web}
+                          other: {bind: ":81"}
+                        services:
+                          web: {bind: ":82", route: {frontend: public, paths: [/shop]}}
+                        """);
+
+        assertThat(StatusBoard.routes(config, config.services().getFirst()))
+                .extracting(route -> route.toString().replace("\"", ""))
+                .containsExactly(
+                        "{frontend:web:in,bind:[:82]}",
+                        "{frontend:public,bind:[:80],hosts:[*],paths:[/shop]}",
+                        "{frontend:public,bind:[:80]}");
+    }
+
+    @Test
+    void omitsServersOfServicesThatDoNotFitInTheReport() {
+        ObjectNode status = Json.mapper().createObjectNode();
+        for (int servers : List.of(1_000, 1_000, 1)) {
+            ArrayNode list = status.withArray("services").addObject().putArray("servers");
+            for (int i = 0; i < servers; i++) {
+                list.addObject().put("instance", "x".repeat(80));
+            }
+        }
+
+        assertThat(ReportPublisher.bounded(status).path("services"))
+                .extracting(service ->
+                        service.path("servers").size() + " " + service.has("detailsOmitted"))
+                .containsExactly("1000 false", "0 true", "1 false");
     }
 
     @Test
