@@ -646,6 +646,16 @@ paths:
           in: query
           description: ID of the check.
           schema: {type: string}
+        - name: node-checks
+          in: query
+          allowEmptyValue: true
+          description: With `service`, also returns the changes of the node checks on the nodes that run or ran the service.
+          schema: {type: string}
+        - name: elections
+          in: query
+          allowEmptyValue: true
+          description: Also returns leader elections, regardless of the other filters. A cluster with a single server records none.
+          schema: {type: string}
         - name: limit
           in: query
           description: Maximum number of changes to return.
@@ -2017,6 +2027,7 @@ paths:
           schema: {type: string}
         - name: tag
           in: query
+          allowEmptyValue: true
           description: With `service`, also requires a tag that matches this regular expression.
           schema: {type: string}
         - $ref: '#/components/parameters/pretty'
@@ -4098,6 +4109,16 @@ components:
           description: Whether the cluster has a reachable leader. If `false`, the summary shows the last known state.
         Complete: {type: boolean, description: Whether the token may read all data that the summary is based on.}
         Services: {type: integer, description: Number of services.}
+        Totals:
+          type: [object, 'null']
+          description: The size of the cluster, as far as the token may read it. `null` if the agent cannot reach a server.
+          properties:
+            Instances: {type: integer, description: Number of service instances.}
+            PassingInstances: {type: integer, description: Number of instances whose checks are all passing and not flapping.}
+            Nodes: {type: integer, description: Number of nodes.}
+            Servers: {type: integer, description: Number of Raft voters.}
+            HealthyServers: {type: integer, description: Number of voters that are not reported as a problem.}
+            FailureTolerance: {type: integer, description: Number of additional servers that can fail without a loss of quorum.}
         Problems:
           type: array
           items:
@@ -4153,7 +4174,7 @@ components:
         Node: {type: string}
         CheckID:
           type: string
-          description: ID of the check. Empty if a service instance was registered or deregistered.
+          description: ID of the check. Empty if a service instance was registered or deregistered, and `_leader_election` if `Node` was elected leader.
         Name: {type: string, description: Name of the check.}
         ServiceID: {type: string, description: ID of the service instance. Empty for a node check.}
         ServiceName: {type: string, description: Name of the service.}
@@ -4539,7 +4560,7 @@ components:
               SerfStatus: {type: string}
               Version: {type: string}
               Leader: {type: boolean}
-              LastContact: {type: string, description: Time since the server's last contact with the leader.}
+              LastContact: {type: string, description: Time since the server's last contact with the leader. `-1ns` if it has not responded to the current leader.}
               LastTerm: {type: integer, description: Raft term of the server's last log entry.}
               LastIndex: {type: integer, description: Index of the server's last log entry.}
               Healthy: {type: boolean, description: Whether the server is healthy.}
@@ -4562,7 +4583,7 @@ components:
               Address: {type: string}
               NodeStatus: {type: string}
               Version: {type: string}
-              LastContact: {type: string, description: Time since the server's last contact with the leader.}
+              LastContact: {type: string, description: Time since the server's last contact with the leader. `-1ns` if it has not responded to the current leader.}
               LastTerm: {type: integer, description: Raft term of the server's last log entry.}
               LastIndex: {type: integer, description: Index of the server's last log entry.}
               Healthy: {type: boolean, description: Whether the server is healthy.}

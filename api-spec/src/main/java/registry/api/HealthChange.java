@@ -24,6 +24,9 @@ public record HealthChange(
         String from,
         String to,
         String output) {
+    /** The {@code checkId} of an entry that records the election of {@code node} as Raft leader. */
+    public static final String LEADER_ELECTION = "_leader_election";
+
     private static final int MAX_OUTPUT = 256;
 
     /** As much of an output as a history keeps: the first line, at most 256 characters. */

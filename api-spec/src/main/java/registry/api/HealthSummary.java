@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  *     last known state
  * @param complete false if ACLs hid some of the data from the caller's token
  * @param services the number of services that were evaluated
+ * @param totals the size of the cluster, or null if the agent could not reach a server
  * @param problems the problems, most severe first. A healthy service is included only if the
  *     request names it in the {@code service} parameter.
  */
@@ -25,7 +26,25 @@ public record HealthSummary(
         boolean leader,
         boolean complete,
         int services,
+        @Nullable Totals totals,
         List<Finding> problems) {
+    /**
+     * The size of the cluster. Instances and nodes count only if the caller's token can read them.
+     *
+     * @param instances the instances of the evaluated services
+     * @param passingInstances the instances whose checks are all passing and not flapping
+     * @param servers the Raft voters
+     * @param healthyServers the voters that are not reported as a problem
+     * @param failureTolerance how many more servers can fail before the cluster loses quorum
+     */
+    public record Totals(
+            int instances,
+            int passingInstances,
+            int nodes,
+            int servers,
+            int healthyServers,
+            int failureTolerance) {}
+
     /** A health state. The constants are ordered from most to least severe. */
     public enum State {
         DOWN,

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -14,6 +15,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
+import registry.api.json.Json;
 import registry.common.client.RegistryClient.Answer;
 import registry.it.Cluster;
 import registry.it.Node;
@@ -142,7 +144,10 @@ final class FailoverIT {
                     new Scene(
                             "kill -9 of the leader",
                             (cluster, leader) -> leader.kill(),
-                            (cluster, leader) -> leader.restart()),
+                            (cluster, leader) -> {
+                                assertFailoverIsReported(cluster.node("c1"), leader);
+                                leader.restart();
+                            }),
                     new Scene(
                             "frozen leader",
                             (cluster, leader) -> leader.pause(),
@@ -225,5 +230,35 @@ final class FailoverIT {
 
     private static Duration longest(List<? extends Caller> callers) {
         return callers.stream().map(Caller::takeLongest).max(Duration::compareTo).orElseThrow();
+    }
+
+    /** Checks the election in the health history, and that no last contact is made up. */
+    private static void assertFailoverIsReported(Node client, Node killedLeader) {
+        await().atMost(PATIENCE)
+                .untilAsserted(() -> {
+                    JsonNode autopilot = getJson(client, "/v1/operator/autopilot/state");
+                    String leader =
+                            autopilot
+                                    .path("Servers")
+                                    .path(autopilot.path("Leader").asText())
+                                    .path("Name")
+                                    .asText();
+                    assertThat(autopilot.path("Servers"))
+                            .filteredOn(
+                                    server -> server.path("LastContact").asText().equals("-1ns"))
+                            .extracting(server -> server.path("Name").asText())
+                            .containsExactly(killedLeader.name());
+                    String history = "/v1/health/history?check=_leader_election";
+                    assertThat(getJson(client, history + "&elections").findValuesAsText("Node"))
+                            .startsWith(leader);
+                    assertThat(getJson(client, history)).isEmpty();
+                });
+    }
+
+    private static JsonNode getJson(Node node, String path)
+            throws IOException, InterruptedException {
+        Answer response = node.client().get(path, PATIENCE);
+        assertThat(response.isOk()).as(response.text()).isTrue();
+        return Json.tree(response.body());
     }
 }

@@ -28,6 +28,10 @@ import registry.server.state.StateStore;
  */
 public final class ServerHealthMonitor {
     private static final Duration INTERVAL = Duration.ofSeconds(2);
+
+    /** The last contact of a server that has not responded to this leader. */
+    private static final Duration UNKNOWN_CONTACT = Duration.ofNanos(-1);
+
     private static final Instant NEVER = Instant.parse("0001-01-01T00:00:00Z");
 
     private final StateStore store;
@@ -109,7 +113,9 @@ public final class ServerHealthMonitor {
                 version(member),
                 peer.leader(),
                 peer.voter(),
-                Duration.ofMillis(each.lastContactMillis()),
+                each.lastContactMillis() == Consensus.NEVER
+                        ? UNKNOWN_CONTACT
+                        : Duration.ofMillis(each.lastContactMillis()),
                 each.lastTerm(),
                 each.lastIndex(),
                 healthy,

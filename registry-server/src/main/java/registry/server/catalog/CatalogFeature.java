@@ -1,6 +1,8 @@
 package registry.server.catalog;
 
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import registry.api.Node;
 import registry.rpc.ServerRequest;
@@ -10,6 +12,7 @@ import registry.rpc.acl.Resource;
 import registry.server.feature.CommandType;
 import registry.server.feature.EndpointSpec;
 import registry.server.feature.Feature;
+import registry.server.feature.LeaderTask;
 import registry.server.feature.MemoryAccounting;
 import registry.server.feature.ServerContext;
 import registry.server.feature.TableSpec;
@@ -44,7 +47,8 @@ public final class CatalogFeature implements Feature {
     public List<CommandType<?>> commands() {
         return List.of(
                 CommandType.of(1, CatalogOp.Register.class, ResultType.BOOLEAN),
-                CommandType.of(2, CatalogOp.Deregister.class, ResultType.BOOLEAN));
+                CommandType.of(2, CatalogOp.Deregister.class, ResultType.BOOLEAN),
+                CommandType.of(60, CatalogOp.RecordElection.class, ResultType.BOOLEAN));
     }
 
     @Override
@@ -54,6 +58,28 @@ public final class CatalogFeature implements Feature {
                         CatalogEndpoint.ROUTES,
                         server -> new CatalogEndpoint(server.requestProposer(), validator(server))),
                 new EndpointSpec<>(CoordinateEndpoint.ROUTES, _ -> new CoordinateEndpoint()));
+    }
+
+    @Override
+    public List<LeaderTask> leaderTasks(ServerContext server) {
+        var lastTerm = new AtomicLong();
+        return List.of(
+                new LeaderTask(
+                        "elections",
+                        term -> {
+                            // A single server elects itself whenever it starts, which is not worth
+                            // recording.
+                            if (lastTerm.get() != term && server.consensus().peers().size() > 1) {
+                                server.internalProposer()
+                                        .propose(
+                                                new CatalogOp.RecordElection(
+                                                        server.config().nodeName(), term));
+                            }
+                            lastTerm.set(term);
+                            // The leader loop runs every task at the start of a term, so the
+                            // interval is irrelevant.
+                            return Duration.ofHours(1);
+                        }));
     }
 
     /** Returns the validator for registrations in this server's datacenter. */

@@ -49,4 +49,13 @@ public sealed interface CatalogOp extends Op<Boolean> {
             return true;
         }
     }
+
+    /** Adds a leader election to the health history. */
+    record RecordElection(String node, long term) implements CatalogOp {
+        @Override
+        public Boolean apply(Tx tx) {
+            HealthHistoryTable.leaderElected(tx, node, term);
+            return true;
+        }
+    }
 }

@@ -81,6 +81,17 @@ public final class HealthHistoryTable {
         });
     }
 
+    /** Records that a server has been elected leader for a Raft term. */
+    static void leaderElected(Tx tx, String node, long term) {
+        HealthCheck subject =
+                HealthCheck.of(check -> {
+                    check.node = node;
+                    check.checkId = HealthChange.LEADER_ELECTION;
+                    check.name = "Leader election";
+                });
+        add(tx, tx.wallClock(), subject, "", HealthCheck.PASSING, "term " + term);
+    }
+
     private static void add(
             Tx tx, @Nullable Instant time, HealthCheck of, String from, String to, String output) {
         if (time == null) {

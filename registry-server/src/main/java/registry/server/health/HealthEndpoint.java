@@ -1,7 +1,9 @@
 package registry.server.health;
 
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -22,6 +24,7 @@ import registry.server.catalog.IndexKeys;
 import registry.server.catalog.InstanceSelector;
 import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ServerRoute;
+import registry.server.state.Keys;
 import registry.server.state.State;
 
 /** The questions about checks and healthy instances. Source: Consul 1.9.8 */
@@ -77,6 +80,8 @@ public final class HealthEndpoint {
                             "service",
                             "node",
                             "check",
+                            "node-checks",
+                            "elections",
                             "limit"));
 
     private static final String ANY = "any";
@@ -206,10 +211,6 @@ public final class HealthEndpoint {
      */
     public ReadPlan history(ServerRequest request) {
         int limit = limit(request.first("limit"));
-        Predicate<HealthChange> wanted =
-                is(request, "service", HealthChange::serviceName)
-                        .and(is(request, "node", HealthChange::node))
-                        .and(is(request, "check", HealthChange::checkId));
         return ReadPlan.of(
                 IndexKeys.HISTORY,
                 (state, _) ->
@@ -219,9 +220,46 @@ public final class HealthEndpoint {
                                 .descendingMap()
                                 .values()
                                 .stream()
-                                .filter(wanted)
+                                .filter(historyFilter(state, request))
                                 .limit(limit)
                                 .toList());
+    }
+
+    /**
+     * Selects the changes that match {@code service}, {@code node} and {@code check}. The flag
+     * {@code node-checks} adds the node checks of a service's nodes, and {@code elections} adds
+     * leader elections.
+     */
+    private static Predicate<HealthChange> historyFilter(State state, ServerRequest request) {
+        Predicate<HealthChange> ofService = is(request, "service", HealthChange::serviceName);
+        if (request.has("node-checks")) {
+            Set<String> nodes = nodesOf(state, request.first("service"));
+            ofService =
+                    ofService.or(change ->
+                            change.serviceId().isEmpty()
+                                    && nodes.contains(Keys.fold(change.node())));
+        }
+        Predicate<HealthChange> selected =
+                ofService
+                        .and(is(request, "node", HealthChange::node))
+                        .and(is(request, "check", HealthChange::checkId));
+        boolean withElections = request.has("elections");
+        return change ->
+                change.checkId().equals(HealthChange.LEADER_ELECTION)
+                        ? withElections
+                        : selected.test(change);
+    }
+
+    /**
+     * Returns the keys of the nodes that run a service, or that ran it according to the history.
+     */
+    private static Set<String> nodesOf(State state, String service) {
+        Set<String> nodes = new HashSet<>();
+        CatalogTable.instancesOf(state, service).forEach(instance -> nodes.add(instance.node()));
+        state.table(HealthHistoryTable.CHANGES).rows().values().stream()
+                .filter(change -> change.serviceName().equalsIgnoreCase(service))
+                .forEach(change -> nodes.add(Keys.fold(change.node())));
+        return nodes;
     }
 
     private static int limit(String given) {

@@ -183,17 +183,23 @@ final class RaftConnections implements AutoCloseable {
         isRaftBlocked = isBlocked;
     }
 
-    /**
-     * Returns the time since the leader sent the last request to which a peer responded, or a very
-     * large value if the peer has never responded. Meaningful only on the leader.
-     */
+    /** Returns the time since a peer last responded to this leader. See {@link #hasResponded}. */
     long millisSinceLastContact(String raftId) {
+        return Math.max(0, Utils.monotonicMs() - lastResponseMillis(raftId));
+    }
+
+    /** Returns false if the peer has not responded, so that the time since then is arbitrary. */
+    boolean hasResponded(String raftId) {
+        return lastResponseMillis(raftId) != 0;
+    }
+
+    private long lastResponseMillis(String raftId) {
         PeerId peer = new PeerId(raftId, JraftNode.NO_PORT);
         long lastContactMillis = 0;
         for (ReplicatorGroup group : groups) {
             lastContactMillis = Math.max(lastContactMillis, group.getLastRpcSendTimestamp(peer));
         }
-        return Math.max(0, Utils.monotonicMs() - lastContactMillis);
+        return lastContactMillis;
     }
 
     /**

@@ -94,7 +94,14 @@ public record RaftMembers(
                 isSelf
                         ? services.storage().log().getLastLogIndex()
                         : services.connections().lastIndexOf(peer.id());
-        long contact = isSelf ? 0 : services.connections().millisSinceLastContact(peer.id());
+        long contact = 0;
+        if (!isSelf) {
+            RaftConnections connections = services.connections();
+            contact =
+                    connections.hasResponded(peer.id())
+                            ? connections.millisSinceLastContact(peer.id())
+                            : Consensus.NEVER;
+        }
         return new FollowerProgress(
                 peer.id(),
                 resolveNode.apply(peer),

@@ -131,4 +131,24 @@ class HealthHistoryTest {
         register("n1", "critical", "2026-01-02T03:04:06Z", "down");
         assertThat(TestServer.get(answer).index()).isGreaterThan(index);
     }
+
+    @Test
+    void nodeChecksParameterAddsNodesThatRunOrRanTheService() {
+        register("current", "passing", "2026-01-02T03:00:00Z", "");
+        register("former", "passing", "2026-01-02T03:00:00Z", "");
+        test.deregister("{\"Node\": \"former\", \"ServiceID\": \"web-1\"}");
+        for (String node : List.of("current", "former", "unrelated")) {
+            test.register(
+                    """
+                    {"Node": "%s", "Address": "10.0.0.1", "Check": {"CheckID": "disk", "Name": "Disk", "Status": "critical", "Output": "full"}}
+                    """
+                            .formatted(node));
+        }
+
+        assertThat(changes("service=web")).noneMatch(change -> change.contains("disk"));
+        assertThat(changes("service=web", "node-checks="))
+                .containsAll(changes("service=web"))
+                .filteredOn(change -> change.contains("disk"))
+                .containsExactly("former/disk >critical full", "current/disk >critical full");
+    }
 }

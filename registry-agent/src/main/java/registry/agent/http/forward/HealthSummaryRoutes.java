@@ -65,6 +65,7 @@ record HealthSummaryRoutes(ForwardingHandler reads) {
                                     false,
                                     true,
                                     0,
+                                    null,
                                     List.of(finding)));
             return ApiResponse.json(request.pretty() ? Json.pretty(json) : json);
         }

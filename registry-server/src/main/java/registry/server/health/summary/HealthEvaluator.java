@@ -24,6 +24,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.HealthChange;
 import registry.api.HealthCheck;
@@ -218,7 +219,20 @@ final class HealthEvaluator {
                 servers.hasLeader(),
                 complete,
                 services.size(),
+                totals(),
                 problems);
+    }
+
+    private HealthSummary.Totals totals() {
+        int healthyServers = Math.max(0, servers.voters() - servers.unavailable().size());
+        int quorum = servers.voters() / 2 + 1;
+        return new HealthSummary.Totals(
+                services.values().stream().mapToInt(Finding::instances).sum(),
+                services.values().stream().mapToInt(Finding::healthy).sum(),
+                state.table(CatalogTable.NODES).rows().size(),
+                servers.voters(),
+                healthyServers,
+                servers.hasLeader() ? Math.max(0, healthyServers - quorum) : 0);
     }
 
     /** Returns the fraction of instances that are healthy, or 0 if requests are failing. */
@@ -307,15 +321,18 @@ final class HealthEvaluator {
         String name = instances.iterator().next().service().service();
         Map<HealthCheck, List<String>> causes = new HashMap<>();
         List<CheckSeverity> conditions = new ArrayList<>();
+        List<List<HealthCheck>> checksByInstance = new ArrayList<>();
         for (Instance instance : instances) {
             // Node checks come first so that they win a tie: they often cause the other failures.
             var checks = new ArrayList<>(CatalogTable.nodeChecks(state, instance.node()));
             checks.addAll(CatalogTable.ownChecks(state, instance));
+            checksByInstance.add(checks);
             HealthCheck worst = worstCheck(checks);
             conditions.add(worst == null ? CheckSeverity.NONE : condition(worst));
             if (worst != null) {
-                causes.computeIfAbsent(worst, _ -> new ArrayList<>()).add(instance.service().id());
-                if (worst.serviceId().isEmpty()) {
+                HealthCheck cause = originalCause(worst, checks);
+                causes.computeIfAbsent(cause, _ -> new ArrayList<>()).add(instance.service().id());
+                if (cause.serviceId().isEmpty()) {
                     affectedServices
                             .computeIfAbsent(instance.node(), _ -> new TreeSet<>())
                             .add(name);
@@ -336,14 +353,7 @@ final class HealthEvaluator {
                 failed == null
                         ? HealthMessages.service(name, health, conditions, backups)
                         : HealthMessages.failingRequests(name, health, failed);
-        // A service is down since its last instance failed, but degraded since its first one did.
-        Comparator<Instant> earliest = Comparator.naturalOrder();
-        Instant since =
-                causes.keySet().stream()
-                        .map(HealthCheck::since)
-                        .filter(Objects::nonNull)
-                        .min(health == DOWN ? earliest.reversed() : earliest)
-                        .orElse(null);
+        Instant since = problemStart(health, checksByInstance);
         int total = conditions.size();
         // If only node checks affect the service, the problems of those nodes already name it.
         boolean suppressed =
@@ -362,6 +372,48 @@ final class HealthEvaluator {
                 total,
                 suppressed,
                 topCauses(causes));
+    }
+
+    /**
+     * Returns the check that explains why an instance is not healthy. This is its worst check,
+     * unless the instance was already critical when its node became unreachable.
+     */
+    private HealthCheck originalCause(HealthCheck worst, List<HealthCheck> checks) {
+        Instant nodeFailure = worst.since();
+        if (condition(worst) != CheckSeverity.UNREACHABLE || nodeFailure == null) {
+            return worst;
+        }
+        return checks.stream()
+                .filter(check ->
+                        !check.serviceId().isEmpty() && condition(check) == CheckSeverity.CRITICAL)
+                .filter(check -> check.since() != null && check.since().isBefore(nodeFailure))
+                .findFirst()
+                .orElse(worst);
+    }
+
+    /**
+     * Returns when a service's problem started, or null if that is unknown. A service is down since
+     * its last instance became unusable, but degraded since its first instance became unhealthy.
+     * Further failures of the same instances do not change the result.
+     */
+    private @Nullable Instant problemStart(
+            HealthSummary.State health, List<List<HealthCheck>> checksByInstance) {
+        CheckSeverity tolerated = health == DOWN ? CheckSeverity.FLAPPING : CheckSeverity.NONE;
+        Stream<Instant> failures =
+                checksByInstance.stream()
+                        .flatMap(checks -> firstFailure(checks, tolerated).stream());
+        return (health == DOWN
+                        ? failures.max(Instant::compareTo)
+                        : failures.min(Instant::compareTo))
+                .orElse(null);
+    }
+
+    private Optional<Instant> firstFailure(List<HealthCheck> checks, CheckSeverity tolerated) {
+        return checks.stream()
+                .filter(check -> condition(check).isWorseThan(tolerated))
+                .map(HealthCheck::since)
+                .filter(Objects::nonNull)
+                .min(Instant::compareTo);
     }
 
     private static HealthSummary.State serviceState(List<CheckSeverity> instances) {
@@ -427,7 +479,16 @@ final class HealthEvaluator {
                 HealthChange.firstLine(output),
                 flaps.size(),
                 instances,
-                HealthMessages.remediation(check));
+                remediation(check));
+    }
+
+    /** Returns the remediation for a check, or for its node if the check cannot run there. */
+    private String remediation(HealthCheck check) {
+        HealthCheck serfHealth = CatalogTable.check(state, check.node(), HealthCheck.SERF_HEALTH);
+        return HealthMessages.remediation(
+                serfHealth != null && condition(serfHealth) == CheckSeverity.UNREACHABLE
+                        ? serfHealth
+                        : check);
     }
 
     private boolean isDown(String service) {

@@ -68,6 +68,78 @@ class HealthEvaluatorTest {
         assertThat(summary.message()).isEqualTo(text);
     }
 
+    @ParameterizedTest
+    @CsvSource({"critical, down", "passing, degraded"})
+    void keepsStartAndCauseOfOutageWhenNodeOfCriticalInstanceFails(
+            String otherInstance, String state) {
+        registerCheck("b", "web", otherInstance, "2026-01-02T10:00:00Z");
+        registerCheck("a", "web", "critical", "2026-01-02T11:00:00Z");
+        registerCheck("a", "", "critical", "2026-01-02T12:00:00Z");
+
+        HealthSummary.Finding web = serviceProblem();
+
+        assertThat(web.state().jsonValue()).isEqualTo(state);
+        assertThat(web.since()).isEqualTo("2026-01-02T11:00:00Z");
+        assertThat(web.causes().getFirst().checkId()).isEqualTo("check:web");
+        assertThat(web.causes().getFirst().remediation()).endsWith("registry force-leave a");
+    }
+
+    @Test
+    void outageStartsWhenInstanceBecomesUnusableNotWhenItWarns() {
+        registerCheck("a", "web", "warning", "2026-01-02T11:00:00Z");
+        registerCheck("a", "", "critical", "2026-01-02T12:00:00Z");
+
+        assertThat(serviceProblem().since()).isEqualTo("2026-01-02T12:00:00Z");
+        assertThat(serviceProblem().causes().getFirst().checkId()).isEqualTo("serfHealth");
+    }
+
+    @Test
+    void countsInstancesAndNodes() {
+        register("web@a=passing web@b=critical db@b=passing consul@c=passing");
+        int nodes = Json.tree(test.get("GET /v1/catalog/nodes", "").body()).size();
+
+        assertThat(summary().totals())
+                .usingRecursiveComparison()
+                .comparingOnlyFields("instances", "passingInstances", "nodes")
+                .isEqualTo(new HealthSummary.Totals(3, 2, nodes, 0, 0, 0));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, 0, 0", "3, 0, 1", "3, 1, 0", "4, 0, 1", "5, 0, 2", "5, 1, 1", "5, 3, 0"})
+    void computesFailureTolerance(int voters, int failed, int tolerance) {
+        var unavailable = new TreeMap<String, Absent>();
+        for (int i = 0; i < failed; i++) {
+            unavailable.put("s" + i, new Absent(Absence.UNREACHABLE, Instant.EPOCH));
+        }
+        var servers = new HealthEvaluator.Servers(true, voters, unavailable, new TreeSet<>());
+
+        HealthSummary summary =
+                new HealthEvaluator(State.empty(), servers, Set.of(), Instant.now(), "")
+                        .evaluate(List.of());
+
+        assertThat(summary.totals())
+                .isEqualTo(new HealthSummary.Totals(0, 0, 0, voters, voters - failed, tolerance));
+    }
+
+    /** Registers a check of a service or, for an empty service name, the node's serfHealth. */
+    private void registerCheck(String node, String service, String status, String since) {
+        String checkId = service.isEmpty() ? "serfHealth" : "check:" + service;
+        String instance = service.isEmpty() ? "null" : "{\"Service\": \"" + service + "\"}";
+        test.registerAsAgent(
+                """
+                {"Node": "%s", "Address": "x", "Service": %s, "Checks": [
+                  {"CheckID": "%s", "Name": "check", "ServiceID": "%s", "Status": "%s", "Since": "%s"}]}
+                """
+                        .formatted(node, instance, checkId, service, status, since));
+    }
+
+    private HealthSummary.Finding serviceProblem() {
+        return summary().problems().stream()
+                .filter(problem -> problem.name().equals("web"))
+                .findFirst()
+                .orElseThrow();
+    }
+
     @BeforeEach
     void addLiveServer() {
         test.members.put("n1", "127.0.0.1", 8300, MembershipView.State.ALIVE, "id-1");
