@@ -3,9 +3,11 @@ package registry.it;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.TextNode;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -24,44 +26,50 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.awaitility.core.ConditionTimeoutException;
 
-/** One page of a headless Chromium, driven over the DevTools protocol. */
-final class Browser implements AutoCloseable {
-    static final Path PROGRAM = Path.of("/usr/bin/chromium");
+/** One tab of a headless Chromium, controlled through the DevTools protocol. */
+public final class Browser implements AutoCloseable {
+    private static final Path EXECUTABLE = Path.of("/usr/bin/chromium");
 
-    /** A name of somebody else's domain that leads to this machine. */
+    /** An attacker's host name that resolves to the loopback address. */
     static final String REBOUND = "rebound.example";
 
-    /**
-     * A name that leads to this machine and that the agent accepts from programs, but not from
-     * browsers.
-     */
+    /** A loopback host name that the agent accepts from other clients, but not from browsers. */
     static final String REBOUND_PRIVATE = "rebound.internal";
 
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** What a browser does not say with a text: its key codes. */
-    private static final Map<String, Integer> KEYS = Map.of("Enter", 13, "Escape", 27, "Tab", 9);
+    /** The key codes of the keys that do not produce text. */
+    private static final Map<String, Integer> KEY_CODES =
+            Map.of("Enter", 13, "Escape", 27, "Tab", 9);
 
-    private final Path folder;
+    private final Path profile;
     private final Process process;
     private final WebSocket socket;
-    private final AtomicInteger calls = new AtomicInteger();
-    private final Map<Integer, CompletableFuture<JsonNode>> waiting = new ConcurrentHashMap<>();
+    private final AtomicInteger lastCallId = new AtomicInteger();
+    private final Map<Integer, CompletableFuture<JsonNode>> pendingCalls =
+            new ConcurrentHashMap<>();
 
-    /** Exceptions of scripts, dialogs, and what the content policy has refused. */
-    final List<String> faults = new CopyOnWriteArrayList<>();
+    /** Uncaught exceptions, native dialogs and violations of the content security policy. */
+    private final List<String> errors = new CopyOnWriteArrayList<>();
 
-    /**
-     * @param folder for its profile, empty
-     */
-    Browser(Path folder) throws IOException, InterruptedException {
-        this.folder = folder;
-        // Chromium refuses to start as root with its sandbox.
+    /** Skips the test if Chromium is not installed, except in CI, where that is a failure. */
+    public static void assumeInstalled() {
+        boolean installed = Files.isExecutable(EXECUTABLE);
+        assertThat(installed || !"true".equals(System.getenv("CI")))
+                .as("CI requires the package chromium")
+                .isTrue();
+        assumeTrue(installed, "install the package chromium to run this test");
+    }
+
+    /** Starts Chromium with an empty profile directory. */
+    public Browser(Path profile) throws IOException, InterruptedException {
+        this.profile = profile;
+        // Chromium's sandbox does not work for root.
         boolean root = System.getProperty("user.name").equals("root");
         process =
                 new ProcessBuilder(
-                                PROGRAM.toString(),
+                                EXECUTABLE.toString(),
                                 "--headless=new",
                                 root ? "--no-sandbox" : "--no-default-browser-check",
                                 "--disable-gpu",
@@ -73,13 +81,13 @@ final class Browser implements AutoCloseable {
                                 "--disable-dev-shm-usage",
                                 "--host-resolver-rules=MAP rebound.* 127.0.0.1",
                                 "--remote-debugging-port=0",
-                                "--user-data-dir=" + folder,
+                                "--user-data-dir=" + profile,
                                 "about:blank")
                         .redirectErrorStream(true)
-                        .redirectOutput(folder.resolve("log").toFile())
+                        .redirectOutput(profile.resolve("log").toFile())
                         .start();
-        Path port = folder.resolve("DevToolsActivePort");
-        await().atMost(PATIENCE).until(() -> Files.exists(port) && Files.size(port) > 0);
+        Path port = profile.resolve("DevToolsActivePort");
+        await().atMost(TIMEOUT).until(() -> Files.exists(port) && Files.size(port) > 0);
         var http = HttpClient.newHttpClient();
         URI list = URI.create("http://127.0.0.1:" + Files.readAllLines(port).get(0) + "/json/list");
         String pages =
@@ -91,21 +99,21 @@ final class Browser implements AutoCloseable {
                                         JSON.readTree(pages)
                                                 .at("/0/webSocketDebuggerUrl")
                                                 .asText()),
-                                new Messages())
+                                new MessageListener())
                         .join();
         for (String domain : List.of("Runtime", "Log", "Page")) {
             call(domain + ".enable", Map.of());
         }
     }
 
-    private final class Messages implements WebSocket.Listener {
+    private final class MessageListener implements WebSocket.Listener {
         private final StringBuilder text = new StringBuilder();
 
         @Override
         public CompletionStage<?> onText(WebSocket socket, CharSequence part, boolean last) {
             text.append(part);
             if (last) {
-                received(text.toString());
+                handleMessage(text.toString());
                 text.setLength(0);
             }
             socket.request(1);
@@ -113,26 +121,26 @@ final class Browser implements AutoCloseable {
         }
     }
 
-    private void received(String message) {
+    private void handleMessage(String message) {
         try {
             JsonNode tree = JSON.readTree(message);
             String event = tree.path("method").asText();
             if (tree.has("id")) {
-                waiting.remove(tree.get("id").asInt()).complete(tree);
+                pendingCalls.remove(tree.get("id").asInt()).complete(tree);
             } else if (event.equals("Runtime.exceptionThrown")
                     || event.equals("Page.javascriptDialogOpening")
                     || tree.at("/params/entry/source").asText().equals("security")) {
-                faults.add(message);
+                errors.add(message);
             }
         } catch (IOException e) {
-            faults.add(e.toString());
+            errors.add(e.toString());
         }
     }
 
     private JsonNode call(String method, Map<String, ?> params) {
-        int id = calls.incrementAndGet();
-        var answer = new CompletableFuture<JsonNode>();
-        waiting.put(id, answer);
+        int id = lastCallId.incrementAndGet();
+        var response = new CompletableFuture<JsonNode>();
+        pendingCalls.put(id, response);
         try {
             socket.sendText(
                             JSON.writeValueAsString(
@@ -142,26 +150,36 @@ final class Browser implements AutoCloseable {
         } catch (IOException e) {
             throw new AssertionError(e);
         }
-        JsonNode tree = answer.orTimeout(PATIENCE.toSeconds(), SECONDS).join();
+        JsonNode tree = response.orTimeout(TIMEOUT.toSeconds(), SECONDS).join();
         assertThat(tree.has("error")).as("%s: %s", method, tree).isFalse();
         return tree.get("result");
     }
 
-    void open(String address) {
-        call("Page.navigate", Map.of("url", address));
+    public void open(String url) {
+        call("Page.navigate", Map.of("url", url));
     }
 
-    /** The value of an expression in the page. */
-    JsonNode value(String expression) {
-        return call("Runtime.evaluate", Map.of("expression", expression, "returnByValue", true))
+    /** Evaluates a JavaScript expression in the page, and waits for it if it is a promise. */
+    public JsonNode value(String expression) {
+        return call(
+                        "Runtime.evaluate",
+                        Map.of(
+                                "expression",
+                                expression,
+                                "returnByValue",
+                                true,
+                                "userGesture",
+                                true,
+                                "awaitPromise",
+                                true))
                 .at("/result/value");
     }
 
     /** Waits until an expression in the page is true. */
-    void awaitTrue(String expression) {
+    public void awaitTrue(String expression) {
         try {
             await(expression)
-                    .atMost(PATIENCE)
+                    .atMost(TIMEOUT)
                     .pollInterval(Duration.ofMillis(20))
                     .until(() -> value(expression).asBoolean());
         } catch (ConditionTimeoutException e) {
@@ -170,17 +188,66 @@ final class Browser implements AutoCloseable {
         }
     }
 
-    /** Waits until the page shows a text; where {@code selector} says, or anywhere. */
-    void awaitText(String selector, String text) throws IOException {
-        awaitTrue(
-                "[...document.querySelectorAll('%s')].some(each => each.innerText.includes(%s))"
-                        .formatted(selector, JSON.writeValueAsString(text)));
+    /** Waits until an element that matches the selector contains the text. */
+    public void awaitText(String selector, String text) {
+        awaitTrue(find(selector, text) + " !== undefined");
     }
 
-    /** Presses keys one after the other: characters, or names such as Enter. */
-    void press(String... keys) {
+    /** Waits until the texts of the matching elements, with whitespace collapsed, are as given. */
+    public void awaitTexts(String selector, String... expected) {
+        await().atMost(TIMEOUT)
+                .pollInterval(Duration.ofMillis(20))
+                .untilAsserted(() -> assertThat(texts(selector)).containsExactly(expected));
+    }
+
+    /** Returns the visible text of each matching element, with whitespace collapsed. */
+    public List<String> texts(String selector) {
+        return value(all(selector) + ".map(each => each.innerText)")
+                .valueStream()
+                .map(text -> text.asText().replaceAll("\\s+", " ").strip())
+                .toList();
+    }
+
+    /** Waits for an element that matches the selector and contains the text, and clicks it. */
+    public void click(String selector, String text) {
+        awaitTrue(
+                "(element => element && !element.disabled && (element.click(), true))(%s)"
+                        .formatted(find(selector, text)));
+    }
+
+    /** Waits for a form field and replaces its content by typing. */
+    public void fill(String selector, String text) {
+        awaitTrue(
+                "(field => field && (field.focus(), field.select(), true))(%s[0])"
+                        .formatted(all(selector)));
+        type(text);
+    }
+
+    /** Pastes the clipboard into the focused element. */
+    public void paste() {
+        call("Input.dispatchKeyEvent", Map.of("type", "keyDown", "commands", List.of("paste")));
+    }
+
+    /** Fails if the page has raised an error since the last call. */
+    public void assertNoErrors() {
+        List<String> raised = List.copyOf(errors);
+        errors.clear();
+        assertThat(raised).isEmpty();
+    }
+
+    private static String all(String selector) {
+        return "[...document.querySelectorAll(%s)]".formatted(new TextNode(selector));
+    }
+
+    private static String find(String selector, String text) {
+        return "%s.find(each => each.innerText.includes(%s))"
+                .formatted(all(selector), new TextNode(text));
+    }
+
+    /** Presses keys in order. A key is a character or a name such as Enter. */
+    public void press(String... keys) {
         for (String key : keys) {
-            int code = KEYS.getOrDefault(key, 0);
+            int code = KEY_CODES.getOrDefault(key, 0);
             String text = key.equals("Enter") ? "\r" : code == 0 ? key : "";
             call(
                     "Input.dispatchKeyEvent",
@@ -199,16 +266,17 @@ final class Browser implements AutoCloseable {
         }
     }
 
-    /** Types a text into what has the focus. */
-    void type(String text) {
+    /** Types text into the focused element. */
+    public void type(String text) {
         call("Input.insertText", Map.of("text", text));
     }
 
-    /** Presses Tab until an element that the selector names has the focus. */
-    void tabTo(String selector) {
+    /** Presses Tab until an element that matches the selector has the focus. */
+    public void tabTo(String selector) {
         for (int presses = 0; presses < 100; presses++) {
             press("Tab");
-            if (value("document.activeElement.matches('" + selector + "')").asBoolean()) {
+            if (value("document.activeElement.matches(" + new TextNode(selector) + ")")
+                    .asBoolean()) {
                 return;
             }
         }
@@ -219,10 +287,10 @@ final class Browser implements AutoCloseable {
     public void close() throws InterruptedException, IOException {
         socket.abort();
         process.destroy();
-        if (!process.waitFor(PATIENCE.toSeconds(), SECONDS)) {
+        if (!process.waitFor(TIMEOUT.toSeconds(), SECONDS)) {
             process.destroyForcibly().waitFor();
         }
-        // It leads out of the folder, which JUnit would warn about.
-        Files.deleteIfExists(folder.resolve("SingletonSocket"));
+        // JUnit warns about a symbolic link that points outside of its temporary directory.
+        Files.deleteIfExists(profile.resolve("SingletonSocket"));
     }
 }

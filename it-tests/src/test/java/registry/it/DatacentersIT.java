@@ -3,7 +3,6 @@ package registry.it;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -126,7 +125,7 @@ final class DatacentersIT {
 
     @Test
     void theWebPageShowsTheOtherDatacenter() throws Exception {
-        assumeTrue(Files.isExecutable(Browser.PROGRAM), "no browser: install the package chromium");
+        Browser.assumeInstalled();
         send(there, "PUT", "/v1/kv/page", "x");
         try (var browser = new Browser(Files.createDirectory(folder.resolve("browser")))) {
             browser.open("http://" + here.http() + "/ui/#/kv");

@@ -3,13 +3,11 @@ package registry.it;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -56,7 +54,7 @@ final class HealthSummaryFaultsIT {
 
     @BeforeAll
     static void start(@TempDir Path folder) throws Exception {
-        assumeTrue(Files.isExecutable(Browser.PROGRAM), "no browser: install chromium");
+        Browser.assumeInstalled();
         cluster =
                 Cluster.of(3)
                         .clients(2)
@@ -100,8 +98,8 @@ final class HealthSummaryFaultsIT {
     }
 
     @AfterEach
-    void nothingElseRan() {
-        assertThat(browser.faults).isEmpty();
+    void assertNoBrowserErrors() {
+        browser.assertNoErrors();
     }
 
     private static HttpServer backend() throws IOException {
@@ -172,7 +170,7 @@ final class HealthSummaryFaultsIT {
         notice("shop is degraded", WARNING, "1 of 2 instances passing", trouble);
         trouble = "";
         browser.awaitText("h1", "Cluster is healthy");
-        browser.awaitText(".change", "recovered after");
+        browser.awaitText(".change", "Recovered after");
         stuck = new CountDownLatch(1);
         notice("shop is degraded", WARNING, "deadline exceeded");
         stuck.countDown();
@@ -256,6 +254,12 @@ final class HealthSummaryFaultsIT {
                 leader.name() + " is unreachable",
                 WARNING,
                 "one more failure will cause a loss of quorum");
+        browser.awaitText(".change", "Elected leader");
+        browser.awaitText(".total", "No server can fail");
+        browser.open(here.client().agent() + "/ui/#/cluster");
+        browser.awaitText(
+                "[aria-label=Servers] tbody tr:has(.critical) [data-label='Last contact']",
+                "Unknown");
         leader.restart();
     }
 
@@ -269,7 +273,7 @@ final class HealthSummaryFaultsIT {
                 "1 of 3 servers is available, but a quorum requires 2. Servers s1 and s2 are unreachable");
         // What was known is still there, in a new tab as well.
         browser.open(here.client().agent() + "/ui/#/services");
-        browser.awaitText("td.main", "search");
+        browser.awaitText(".name-cell", "search");
         browser.awaitText("[role=alert]", "The cluster has no leader");
         assertThat(here.cli("why", "search").all()).contains("no leader", "search is healthy");
         await().atMost(PATIENCE)
@@ -281,8 +285,8 @@ final class HealthSummaryFaultsIT {
     @Test
     void theAgentOfThePageFreezes() throws Exception {
         here.pause();
-        browser.awaitText("h1", "does not answer");
-        browser.awaitText(".link", "disconnected");
+        browser.awaitText("h1", "is not responding");
+        browser.awaitText(".connection", "Stale");
         assertThat(here.cli("status").exit()).isEqualTo(UNKNOWN);
         here.resume();
     }
@@ -296,11 +300,11 @@ final class HealthSummaryFaultsIT {
                         .with("service", Map.of("name", "web"))
                         .start()) {
             browser.open("http://" + guarded.http() + "/ui/");
-            browser.awaitText("h1", "No problems found in the resources that your token can read");
+            browser.awaitText("h1", "Sign in");
             Launcher.Result blind = guarded.cli("status");
             assertThat(blind.exit()).isEqualTo(UNKNOWN);
             assertThat(guarded.cli("members").err()).contains("set CONSUL_HTTP_TOKEN");
-            browser.tabTo(".banner input");
+            browser.tabTo("[name=token]");
             browser.type("root");
             browser.press("Enter");
             browser.awaitText("h1", "Failed to register service web on n1");

@@ -3,10 +3,7 @@ package registry.it;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -19,14 +16,14 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Gatherers;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -36,24 +33,19 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The web page in a real browser. */
+/** Tests the web UI in Chromium against an agent without ACLs. */
 @Timeout(120)
 final class UiIT {
     private static final HttpClient HTTP = HttpClient.newHttpClient();
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static AgentProcess agent;
     private static Browser browser;
 
     @BeforeAll
-    static void start(@TempDir Path folder) throws Exception {
-        boolean installed = Files.isExecutable(Browser.PROGRAM);
-        assertThat(installed || !"true".equals(System.getenv("CI")))
-                .as("CI needs the package chromium")
-                .isTrue();
-        assumeTrue(installed, "no browser: install the package chromium");
+    static void start(@TempDir Path profile) throws Exception {
+        Browser.assumeInstalled();
         agent = AgentProcess.agent().with("ui_config", Map.of("enabled", true)).start();
         put("/v1/agent/service/register", "{\"Name\": \"steady\"}");
-        browser = new Browser(folder);
+        browser = new Browser(profile);
     }
 
     @AfterAll
@@ -67,12 +59,12 @@ final class UiIT {
     }
 
     @AfterEach
-    void nothingElseRan() {
-        assertThat(browser.faults).isEmpty();
+    void assertNoBrowserErrors() {
+        browser.assertNoErrors();
     }
 
     @Test
-    void aFailingBackendIsShownWithItsCause() throws Exception {
+    void leadsFromFailingServiceToItsCauseByKeyboard() throws Exception {
         var loopback = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
         HttpServer backend = HttpServer.create(loopback, 0);
         var isFull = new AtomicBoolean();
@@ -89,7 +81,7 @@ final class UiIT {
         put(
                 "/v1/agent/service/register",
                 """
-                {"Name": "shop", "ID": "shop-1", "Check": {"Name": "shop answers", "Status": "passing", "HTTP": "%s", "Interval": "1s"}}
+                {"Name": "shop", "ID": "shop-1", "Check": {"Name": "HTTP", "Status": "passing", "HTTP": "%s", "Interval": "1s"}}
                 """
                         .formatted(address));
         open("#/");
@@ -98,26 +90,26 @@ final class UiIT {
         browser.awaitText("h1", "shop is down");
         browser.awaitText(".problem", "disk is full");
 
-        // From here to the cause by keyboard alone.
+        // Follow the links to the service, the instance and the node.
         browser.press("j", "Enter");
         browser.awaitText("td.output", "disk is full");
         browser.press("j", "Enter");
-        browser.awaitText("h1", "shop-1 on n1");
+        browser.awaitText("h1", "shop-1");
         browser.awaitTrue("document.querySelector('.bars rect.critical') !== null");
         browser.awaitText(".change", "disk is full");
-        browser.tabTo("h1 a");
+        browser.tabTo(".subtitle a");
         browser.press("Enter");
         browser.awaitText("h1", "n1");
         browser.awaitText("td.output", "disk is full");
         put("/v1/agent/service/deregister/shop-1", "");
         backend.stop(0);
-        browser.press("g", "h");
+        browser.press("g", "o");
         browser.awaitText("h1", "Cluster is healthy");
     }
 
-    /** Of a key whose path browsers and agents would shorten. */
+    /** Uses a key that browsers would change if it were part of a URL path. */
     @Test
-    void twoWritersOfAKeyDoNotOverwriteEachOther() throws Exception {
+    void showsConflictWhenAnotherClientChangesEditedKey() throws Exception {
         putKey("config/..//limit", "100");
         open("#/");
         browser.awaitText("h1", "Cluster is healthy");
@@ -132,132 +124,169 @@ final class UiIT {
         browser.type("9ä");
         putKey("config/..//limit", "200");
         browser.awaitText("[role=alert] pre", "200");
-        browser.awaitTrue("document.querySelector('button.do').disabled");
+        browser.awaitTrue("document.querySelector('button.primary').disabled");
         browser.tabTo("[role=alert] button:last-of-type");
         browser.press("Enter");
-        browser.tabTo("button.do");
+        browser.tabTo("button.primary");
         browser.press("Enter");
-        browser.awaitTrue("document.querySelector('button.do').disabled");
+        browser.awaitTrue("document.querySelector('button.primary').disabled");
         assertThat(get("/v1/kv/config?recurse")).contains("\"Flags\":7", base64("1009ä"));
-        browser.tabTo(".actions button:last-of-type");
-        browser.press("Enter");
-        browser.tabTo("dialog button.do");
-        browser.press("Enter");
-        browser.awaitText(".facts", "There is no such key yet");
+        browser.awaitText(".field-hint", "6 bytes");
+        browser.click("button", "Delete key");
+        browser.click("dialog button", "Delete key");
+        browser.awaitText(".empty", "There are no keys with this prefix");
     }
 
     @Test
-    void savingAKeyKeepsItsFlagsAndLineEndings() throws Exception {
+    void keepsFlagsAndLineEndingsWhenSavingKey() throws Exception {
         String flags = Long.toUnsignedString(-3);
         put("/v1/kv/exact?flags=" + flags, "a\r\nb\r\n");
         open("#/key/exact");
         browser.awaitTrue("document.querySelector('textarea')?.value.startsWith('a')");
         browser.tabTo("textarea");
         browser.type("c");
-        browser.tabTo("button.do");
+        browser.tabTo("button.primary");
         browser.press("Enter");
-        browser.awaitTrue("document.querySelector('button.do').disabled");
+        browser.awaitTrue("document.querySelector('button.primary').disabled");
 
         assertThat(get("/v1/kv/exact")).contains("\"Flags\":" + flags, base64("a\r\nb\r\nc"));
         send("DELETE", "/v1/kv/exact", "");
     }
 
+    /** Rendering every row of a long table would take about 100 MB in the browser. */
     @Test
-    void savingAPolicyChangesOnlyItsRules() throws Exception {
-        try (AgentProcess secured =
-                AgentProcess.agent()
-                        .with("ui_config", Map.of("enabled", true))
-                        .denyByDefault("initial_management", "root")
-                        .start()) {
-            String id = putPolicy(secured, "", "created", "# first").get("ID").asText();
-            browser.open("http://" + secured.http() + "/ui/#/");
-            browser.awaitTrue(
-                    "location.host === '%s' && !!document.querySelector('h1')"
-                            .formatted(secured.http()));
-            browser.value("sessionStorage.setItem('X-Consul-Token', 'root')");
-            browser.open("http://" + secured.http() + "/ui/?signed-in#/access");
-            String editor =
-                    "[...document.querySelectorAll('details')].find(each => each.innerText.includes('limited'))";
-            browser.awaitTrue(editor + " !== undefined");
-            browser.value(editor + ".querySelector('summary').click()");
-            browser.awaitTrue(
-                    "document.querySelector('details[open] textarea')?.value === '# first'");
-            browser.value("document.querySelector('details[open] textarea').focus()");
-            browser.type(" edited");
-
-            putPolicy(secured, "/" + id, "changed while the editor was open", "# second");
-            browser.press("Tab", "Enter");
-            browser.awaitText("details[open] [role=status]", "The current rules are: # second");
-            browser.press("Enter");
-            browser.awaitText("details[open] [role=status]", "Saved");
-
-            assertThat(secured.client().get("/v1/acl/policy/" + id, TIMEOUT).text())
-                    .contains(
-                            "\"Rules\":\"# first edited\"",
-                            "\"Datacenters\":[\"dc1\"]",
-                            "\"Description\":\"changed while the editor was open\"");
-            browser.open("about:blank");
-        }
-    }
-
-    private static JsonNode putPolicy(
-            AgentProcess on, String path, String description, String rules) throws Exception {
-        String policy =
-                """
-                {"Name": "limited", "Description": "%s", "Rules": "%s", "Datacenters": ["dc1"]}
-                """
-                        .formatted(description, rules);
-        var response = on.client().put("/v1/acl/policy" + path, policy.getBytes(UTF_8), TIMEOUT);
-        assertThat(response.status()).as(response.text()).isEqualTo(200);
-        return new ObjectMapper().readTree(response.body());
-    }
-
-    /** Rows far out of sight would keep a hundred megabytes in the browser. */
-    @Test
-    void aLongListKeepsOnlyTheRowsNearby() throws Exception {
-        // Of a node without an agent, which would deregister them.
-        put(
-                "/v1/txn",
-                """
-                [{"Node": {"Verb": "set", "Node": {"Node": "far", "Address": "10.0.0.1"}}}]
-                """);
-        for (int from = 0; from < 600; from += 60) {
-            put(
-                    "/v1/txn",
-                    IntStream.range(from, from + 60)
-                            .mapToObj(
-                                    """
-                                    {"Service": {"Verb": "set", "Node": "far", "Service": {"Service": "many", "ID": "many-%03d"}}}\
-                                    """
-                                            ::formatted)
-                            .collect(joining(",", "[", "]")));
-        }
+    void rendersOnlyRowsNearViewport() throws Exception {
+        registerExternal(
+                "many-host",
+                IntStream.range(0, 600)
+                        .mapToObj("{\"Service\": \"many\", \"ID\": \"many-%03d\"}"::formatted)
+                        .toList());
         open("#/services/many");
-        browser.awaitText("td.main", "many-000");
+        browser.awaitText(".name-cell", "many-000");
         browser.awaitTrue(
                 "document.querySelector('table').scrollIntoView(false),"
                         + " document.querySelectorAll('tbody').length === 6"
                         + " && document.querySelectorAll('tbody tr').length < 500");
-        browser.awaitText("td.main", "many-599");
+        browser.awaitText(".name-cell", "many-599");
         browser.awaitTrue("scrollTo(0, 0), document.querySelector('tbody tr') !== null");
-        browser.awaitText("td.main", "many-000");
+        browser.awaitText(".name-cell", "many-000");
+        deregister("many-host");
     }
 
     @Test
-    void aLineStandsBetweenAllRowsOfATable() throws Exception {
-        for (int i = 0; i < 101; i++) {
-            put("/v1/session/create", "");
+    void showsTotalsAndCollapsesRegistrationsWhenHealthy() throws Exception {
+        registerExternal("batch-host", services("batch-1", "batch-2", "batch-3"));
+        open("#/?q=batch-");
+
+        browser.awaitText("h1", "Cluster is healthy");
+        browser.awaitTexts(".total-value", "4", "4", "2", "1", "0");
+        browser.awaitTexts(".routine summary .subject", "3 instances registered");
+        deregister("batch-host");
+    }
+
+    @Test
+    void groupsProblemsUnderFailedNodeAndShowsFailureInServiceHistory() throws Exception {
+        registerExternal("doomed", services("cart", "mailer"));
+        setNodeStatus("doomed", "passing");
+        open("#/services/cart");
+        browser.awaitTrue("document.querySelector('.bars .passing') !== null");
+        assertThat(browser.texts(".bars .critical")).isEmpty();
+
+        setNodeStatus("doomed", "critical");
+        browser.awaitText(".change", "Node failed");
+        browser.awaitTrue("document.querySelector('.bars .critical') !== null");
+        browser.click("[aria-label='Time range'] button", "7 d");
+        browser.awaitTrue("document.querySelector('.timeline').ariaLabel.includes('last 7 d')");
+
+        open("#/");
+        browser.awaitTexts(".problem h3", "Node doomed is unreachable");
+        assertThat(browser.texts(".effects a"))
+                .containsExactly(
+                        "cart is down: 0 of 1 instance passing",
+                        "mailer is down: 0 of 1 instance passing");
+        assertThat(browser.texts(".problem .copyable code"))
+                .containsExactly("journalctl -u registry", "registry force-leave doomed");
+        deregister("doomed");
+    }
+
+    @Test
+    void sortsTableByClickedColumn() throws Exception {
+        registerExternal("sort-host", services("sort-10", "sort-9", "sort-11"));
+        open("#/services?q=sort-");
+        browser.awaitText("h1", "Services");
+
+        browser.click("th button", "Service");
+        browser.awaitTexts("[aria-label=Services] .name-cell", "sort-9", "sort-10", "sort-11");
+        browser.click("th button", "Service");
+        browser.awaitTexts("[aria-label=Services] .name-cell", "sort-11", "sort-10", "sort-9");
+        deregister("sort-host");
+    }
+
+    @Test
+    void loadsClusterPageWithoutWaitingForPollInterval() {
+        open("?frozen-timers#/nodes");
+        browser.awaitText(".name-cell", "n1");
+        browser.value(
+                """
+                const realSetTimeout = setTimeout;
+                window.setTimeout = (task, delay) => delay > 1000 ? 0 : realSetTimeout(task, delay);
+                """);
+
+        browser.click("header a", "Cluster");
+
+        browser.awaitText("[aria-label=Servers]", "Leader");
+        browser.awaitText("[aria-label=Agents]", "Alive");
+    }
+
+    @Test
+    void asksBeforeDiscardingUnsavedValue() {
+        open("#/kv");
+        browser.fill(".new-key input", "draft");
+        browser.press("Enter");
+        browser.fill("textarea", "unsaved");
+        browser.awaitText(".actions", "Unsaved changes");
+
+        browser.press("Escape", "Escape");
+        browser.click("dialog button", "Keep editing");
+        browser.awaitTrue("location.hash === '#/key/draft' && !document.querySelector('dialog')");
+        assertThat(browser.value("document.querySelector('textarea').value").asText())
+                .isEqualTo("unsaved");
+
+        browser.click("header a", "Nodes");
+        browser.click("dialog button", "Discard changes");
+        browser.awaitText("h1", "Nodes");
+    }
+
+    @Test
+    void deletesPrefixOnlyAfterItsNameIsTyped() throws Exception {
+        for (String key : List.of("old/a", "old/b/c", "older")) {
+            putKey(key, "value");
         }
-        open("#/locks");
-        browser.awaitTrue(
-                "scrollTo(0, 1e6), document.querySelectorAll('tbody').length === 2"
-                        + " && [...document.querySelectorAll('tbody tr')].slice(1).every("
-                        + "row => getComputedStyle(row.cells[0]).borderTopWidth === '1px')");
+        open("#/kv/old/");
+        browser.click("button", "Delete prefix");
+        browser.awaitText("dialog", "contains 2 keys");
+        browser.fill("dialog input", "old");
+        browser.awaitTrue("document.querySelector('dialog .primary').disabled");
+
+        browser.type("/");
+        browser.click("dialog button", "Delete prefix");
+
+        browser.awaitText("h1", "Key/Value");
+        assertThat(get("/v1/kv/old?keys")).isEqualToIgnoringWhitespace("[\"older\"]");
     }
 
-    /** Whoever may write below this key can write anything. */
     @Test
-    void aReportThatIsNoneDoesNotStopThePage() throws Exception {
+    void showsPathOfInstalledDocumentationWithoutDocsUrl() {
+        open("#/sessions");
+        browser.awaitText("h1", "Sessions");
+        browser.click(".docs button", "Documentation");
+        browser.awaitText("dialog code", "/usr/share/doc/registry-agent/docs/concepts/sessions.md");
+        browser.click("dialog button", "Close");
+    }
+
+    /** Any client with write access to the prefix can store a malformed report. */
+    @Test
+    void toleratesMalformedHaproxyReports() throws Exception {
         put("/v1/kv/registry-haproxy/bad/text", "no json");
         put("/v1/kv/registry-haproxy/bad/null", "null");
         put(
@@ -280,13 +309,13 @@ final class UiIT {
                 "document.querySelector('section a[href=\"http://lb1/stats\"]') !== null");
         browser.awaitTrue("document.querySelectorAll('main section').length === 4");
         open("#/services/steady");
-        browser.awaitText(".hint", "sends requests to 1 of 1");
+        browser.awaitText(".backend", "1 of 1 instance up");
         send("DELETE", "/v1/kv/registry-haproxy/?recurse", "");
         send("PUT", "/v1/session/destroy/" + session, "");
     }
 
     @Test
-    void namesAndOutputsAreText() throws Exception {
+    void rendersNamesAndOutputsAsText() throws Exception {
         String markup = "<img src=x onerror=alert(1)><script>alert(2)</script>\u202e";
         put(
                 "/v1/agent/service/register",
@@ -309,10 +338,12 @@ final class UiIT {
         browser.press("j", "Enter");
         browser.awaitText(".check pre", "<script>");
         open("#/services");
-        browser.awaitText("td.tags", "<script>");
+        browser.awaitText("td .tag", "<script>");
         open("#/key/..%2Fagent%2Fleave");
         browser.awaitText("h1", "leave");
-        assertThat(browser.value("document.querySelectorAll('img, main script').length").asInt())
+        assertThat(
+                        browser.value("document.querySelectorAll('main img, main script').length")
+                                .asInt())
                 .isZero();
         put("/v1/agent/service/deregister/..%2F..%2Fagent%2Fleave", "");
         put(
@@ -324,7 +355,7 @@ final class UiIT {
     }
 
     @Test
-    void onlyThePageItselfMayWriteAndNothingElseRuns() throws Exception {
+    void loadsNoExternalResources() throws Exception {
         HttpResponse<String> page = send("GET", "/ui/", "");
         assertThat(page.headers().firstValue("Content-Security-Policy").orElseThrow())
                 .startsWith("default-src 'none'")
@@ -333,8 +364,8 @@ final class UiIT {
     }
 
     /**
-     * The page of another site asks its own origin again after its name was made to point here: its
-     * requests then have no header by which browsers tell origins.
+     * In a DNS rebinding attack, an attacker's page sends requests to its own origin after its host
+     * name has been pointed at the agent. These requests have no cross-origin headers.
      */
     @ParameterizedTest
     @ValueSource(strings = {Browser.REBOUND, Browser.REBOUND_PRIVATE})
@@ -363,44 +394,44 @@ final class UiIT {
         String page =
                 """
                 <script>
-                const disguises = [
+                const headerSets = [
                   {},
                   {'User-Agent': 'Mozilla/5.0 (Windows NT 10.0; en-US) PowerShell/7.4.6', 'Accept-Language': ''},
                   {'X-Consul-Token': 'invented'},
                   {'X-Consul-Token': 'anonymous'},
                   {'Authorization': 'Bearer invented', 'X-Forwarded-Host': 'localhost'}];
                 const paths = ['/v1/kv/secret?raw', '/v1/kv/secret?token=x', '/v1/agent/self', '/ui/', '/v1/none'];
-                const requests = disguises.flatMap(headers => [
+                const requests = headerSets.flatMap(headers => [
                   ...paths.map(path => fetch(path, {headers})),
                   fetch('/v1/kv/secret', {method: 'PUT', body: 'changed', headers})]);
                 Promise.all(requests).then(all => document.body.innerText =
                   location.port + ': [' + [...new Set(all.map(response => response.status))] + ']');
                 </script>\
                 """;
-        try (var name = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
-            Thread.startVirtualThread(() -> lead(name, page, target.httpPort()));
-            browser.open("http://" + host + ":" + name.getLocalPort());
-            browser.awaitText("body", name.getLocalPort() + ": [403]");
+        try (var server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
+            Thread.startVirtualThread(() -> serveThenForward(server, page, target.httpPort()));
+            browser.open("http://" + host + ":" + server.getLocalPort());
+            browser.awaitText("body", server.getLocalPort() + ": [403]");
         }
     }
 
     /**
-     * Answers the first who comes, and connects all others with the agent, as a changed address in
-     * DNS does.
+     * Serves the page on the first connection and forwards all later connections to the agent,
+     * which has the same effect as a changed DNS record.
      */
-    private static void lead(ServerSocket name, String page, int agentPort) {
+    private static void serveThenForward(ServerSocket server, String page, int agentPort) {
         try {
-            try (Socket first = name.accept()) {
+            try (Socket first = server.accept()) {
                 first.getInputStream().read(new byte[8192]);
-                String head =
+                String headers =
                         "HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nConnection: close\r\n\r\n";
-                first.getOutputStream().write((head + page).getBytes(UTF_8));
+                first.getOutputStream().write((headers + page).getBytes(UTF_8));
             }
             while (true) {
-                Socket browser = name.accept();
-                var there = new Socket(InetAddress.getLoopbackAddress(), agentPort);
-                Thread.startVirtualThread(() -> copy(browser, there));
-                Thread.startVirtualThread(() -> copy(there, browser));
+                Socket browser = server.accept();
+                var upstream = new Socket(InetAddress.getLoopbackAddress(), agentPort);
+                Thread.startVirtualThread(() -> copy(browser, upstream));
+                Thread.startVirtualThread(() -> copy(upstream, browser));
             }
         } catch (IOException closed) {
             // The test has ended.
@@ -412,12 +443,45 @@ final class UiIT {
                 to) {
             from.getInputStream().transferTo(to.getOutputStream());
         } catch (IOException closed) {
-            // One side has ended, and now both have.
+            // One side has closed the connection, which closes the other side too.
         }
     }
 
-    private static void open(String place) {
-        browser.open("http://" + agent.http() + "/ui/" + place);
+    private static List<String> services(String... names) {
+        return Stream.of(names).map("{\"Service\": \"%s\"}"::formatted).toList();
+    }
+
+    /** Registers services on a node without an agent, whose anti-entropy would remove them. */
+    private static void registerExternal(String node, List<String> services) throws Exception {
+        put(
+                "/v1/catalog/register",
+                "{\"Node\": \"%s\", \"Address\": \"10.0.0.1\"}".formatted(node));
+        for (List<String> batch : services.stream().gather(Gatherers.windowFixed(60)).toList()) {
+            put(
+                    "/v1/txn",
+                    batch.stream()
+                            .map(service ->
+                                    "{\"Service\": {\"Verb\": \"set\", \"Node\": \"%s\", \"Service\": %s}}"
+                                            .formatted(node, service))
+                            .collect(joining(",", "[", "]")));
+        }
+    }
+
+    private static void setNodeStatus(String node, String status) throws Exception {
+        put(
+                "/v1/catalog/register",
+                """
+                {"Node": "%s", "Address": "10.0.0.1", "Check": {"CheckID": "serfHealth", "Name": "Serf", "Status": "%s"}}
+                """
+                        .formatted(node, status));
+    }
+
+    private static void deregister(String node) throws Exception {
+        put("/v1/catalog/deregister", "{\"Node\": \"%s\"}".formatted(node));
+    }
+
+    private static void open(String fragment) {
+        browser.open("http://" + agent.http() + "/ui/" + fragment);
     }
 
     private static String base64(String text) {
@@ -425,11 +489,11 @@ final class UiIT {
     }
 
     private static void put(String path, String body) throws IOException, InterruptedException {
-        HttpResponse<String> answer = send("PUT", path, body);
-        assertThat(answer.statusCode()).as(answer.body()).isEqualTo(200);
+        HttpResponse<String> response = send("PUT", path, body);
+        assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
     }
 
-    /** By a transaction, which takes any key. */
+    /** Writes a key with a transaction, which accepts any key name. */
     private static void putKey(String key, String value) throws Exception {
         put(
                 "/v1/txn",

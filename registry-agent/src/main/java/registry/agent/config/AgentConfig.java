@@ -174,8 +174,13 @@ public record AgentConfig(
             boolean enableDebug,
             Limits limits) {}
 
-    /** {@code dashboard} is the address of that of a service, with names to fill in. */
-    public record Ui(boolean enabled, boolean readOnly, String dashboard) {}
+    /**
+     * The settings of the web UI.
+     *
+     * @param dashboard the URL template for the dashboard of a service, or an empty string
+     * @param docsUrl the base URL of the documentation site, or an empty string
+     */
+    public record Ui(boolean enabled, boolean readOnly, String dashboard, String docsUrl) {}
 
     /**
      * {@code dns_config} and its neighbours. Domains have no last dot; {@code serviceTtl} has

@@ -384,7 +384,8 @@ record ConfigBinder(
                         || settings.flag("ui")
                         || !ui.text("dir", settings.text("ui_dir")).isEmpty(),
                 ui.flag("read_only"),
-                ui.textMap("dashboard_url_templates").getOrDefault("service", ""));
+                ui.textMap("dashboard_url_templates").getOrDefault("service", ""),
+                ui.text("docs_url"));
     }
 
     private static List<IpNetwork> networks(String key, List<String> texts) {

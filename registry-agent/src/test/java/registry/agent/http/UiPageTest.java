@@ -10,21 +10,21 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
-/** The document of the web page. What it does in a browser is shown by an integration test. */
+/** Tests how the agent serves the web UI. The integration tests run the UI in a browser. */
 class UiPageTest {
-    private static final String ON = "{\"ui_config\": {\"enabled\": true}}";
+    private static final String UI_ENABLED = "{\"ui_config\": {\"enabled\": true}}";
 
     @Test
-    void isOneDocumentWhoseOwnPartsAloneAreAllowed() throws Exception {
-        try (var api = TestApi.start(ON)) {
+    void servesOneDocumentWhosePolicyAllowsItsOwnScriptAndStyles() throws Exception {
+        try (var api = TestApi.start(UI_ENABLED)) {
             Wire.Response page = api.send("GET", "/ui/");
             String text = page.text();
             String policy = page.header("Content-Security-Policy");
-            for (String part : new String[] {"style", "script type=\"module\""}) {
-                String name = part.split(" ")[0];
+            for (String tag : new String[] {"style", "script type=\"module\""}) {
+                String name = tag.split(" ")[0];
                 Matcher content =
-                        Pattern.compile("(?s)<" + part + ">(.*?)</" + name + ">").matcher(text);
-                assertThat(content.find()).as(part).isTrue();
+                        Pattern.compile("(?s)<" + tag + ">(.*?)</" + name + ">").matcher(text);
+                assertThat(content.find()).as(tag).isTrue();
                 byte[] bytes = content.group(1).getBytes(StandardCharsets.UTF_8);
                 byte[] digest = MessageDigest.getInstance("SHA-256").digest(bytes);
                 assertThat(policy)
@@ -40,21 +40,21 @@ class UiPageTest {
     }
 
     @Test
-    void isNotSentAgainAndTakesAddressesOfConsulsPage() throws IOException {
-        try (var api = TestApi.start(ON)) {
-            String tag = api.send("GET", "/ui/").header("ETag");
-            assertThat(api.send("GET", "/ui/", "If-None-Match: " + tag).status()).isEqualTo(304);
+    void supportsConditionalRequestsAndRedirectsConsulUrls() throws IOException {
+        try (var api = TestApi.start(UI_ENABLED)) {
+            String etag = api.send("GET", "/ui/").header("ETag");
+            assertThat(api.send("GET", "/ui/", "If-None-Match: " + etag).status()).isEqualTo(304);
             assertThat(api.send("GET", "/ui/dc1/services/web").header("Location"))
                     .isEqualTo("./../../#/services/web");
             assertThat(api.send("GET", "/").header("Location")).isEqualTo("ui/");
-            // Monitors ask for no more than the head.
+            // Uptime monitors send HEAD requests.
             assertThat(api.send("HEAD", "/").status()).isEqualTo(301);
             assertThat(api.send("HEAD", "/ui/").status()).isEqualTo(200);
         }
     }
 
     @Test
-    void isThereOnlyWhenAskedFor() throws IOException {
+    void explainsHowToEnableDisabledUi() throws IOException {
         try (var api = TestApi.start()) {
             assertThat(api.send("GET", "/ui/").status()).isEqualTo(404);
             assertThat(api.send("GET", "/ui/").text()).contains("ui_config { enabled = true }");

@@ -1,0 +1,318 @@
+package registry.it;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Map;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.json.Json;
+
+/** Tests signing in and the ACL forms of the web UI in Chromium, with the default policy deny. */
+@Timeout(120)
+final class UiAclIT {
+    private static final String MANAGEMENT_TOKEN = "root";
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    /** Every kind of grant that tokens and roles have in common, as JSON fields. */
+    private static final String ALL_GRANTS =
+            """
+            "Policies": [{"Name": "reader"}, {"Name": "builtin/global-read-only"}],
+            "ServiceIdentities": [{"ServiceName": "web", "Datacenters": ["dc2", "dc1"]}],
+            "NodeIdentities": [{"NodeName": "web1", "Datacenter": "dc2"}],
+            "TemplatedPolicies": [{"TemplateName": "builtin/service", "TemplateVariables": {"Name": "api"}, "Datacenters": ["dc1"]}]
+            """;
+
+    private static AgentProcess agent;
+    private static Browser browser;
+    private static int pageLoads;
+
+    @BeforeAll
+    static void start(@TempDir Path profile) throws Exception {
+        Browser.assumeInstalled();
+        agent =
+                AgentProcess.agent()
+                        .with(
+                                "ui_config",
+                                Map.of("enabled", true, "docs_url", "https://example.org/docs"))
+                        .denyByDefault("initial_management", MANAGEMENT_TOKEN)
+                        .start();
+        put("/v1/agent/service/register", "{\"Name\": \"payment\", \"Check\": {\"TTL\": \"1h\"}}");
+        put("/v1/session/create", "{}");
+        put(
+                "/v1/acl/policy",
+                """
+                {"Name": "reader", "Rules": "node_prefix \\"\\" { policy = \\"read\\" } service \\"consul\\" { policy = \\"read\\" }"}
+                """);
+        put(
+                "/v1/acl/role",
+                "{\"Name\": \"ops\", \"Policies\": [{\"Name\": \"global-management\"}]}");
+        browser = new Browser(profile);
+        browser.open("http://" + agent.http() + "/ui/");
+        browser.awaitText("h1", "Sign in");
+    }
+
+    @AfterAll
+    static void stop() throws Exception {
+        if (browser != null) {
+            browser.close();
+        }
+        if (agent != null) {
+            agent.close();
+        }
+    }
+
+    @AfterEach
+    void assertNoBrowserErrors() {
+        browser.assertNoErrors();
+    }
+
+    @Test
+    void signsInAndOutDuringOutage() {
+        open("", "#/");
+        browser.awaitText("h1", "Sign in");
+        assertThat(browser.value("document.querySelector('form a').href").asText())
+                .isEqualTo("https://example.org/docs/guides/acl-tokens/");
+
+        browser.fill("[name=token]", "wrong");
+        browser.press("Enter");
+        browser.awaitText("[role=alert]", "This token does not exist");
+        browser.fill("[name=token]", MANAGEMENT_TOKEN);
+        browser.press("Enter");
+        browser.awaitText("h1", "payment is down");
+        browser.awaitText(".identity", "Initial Management Token");
+
+        browser.click("button", "Sign out");
+        browser.awaitText("h1", "Sign in");
+        assertThat(browser.value("JSON.stringify(sessionStorage)").asText())
+                .doesNotContain(MANAGEMENT_TOKEN);
+        browser.click("button", "Continue without signing in");
+        browser.awaitText("h1", "Cluster health is unknown");
+        browser.awaitText(".notice", "You are not signed in");
+    }
+
+    @Test
+    void doesNotPresentFilteredListsAsCompleteOrEmpty() throws Exception {
+        JsonNode token = put("/v1/acl/token", "{\"Policies\": [{\"Name\": \"reader\"}]}");
+        open(token.path("SecretID").asText(), "#/");
+        browser.awaitText("h1", "Cluster health is unknown");
+        assertThat(browser.texts(".total-value")).startsWith("0", "0", "1");
+
+        browser.click("header a", "Services");
+        browser.awaitText(".notice", "ACLs may hide some services");
+        assertThat(browser.texts(".name-cell a")).containsExactly("consul");
+        browser.click("header a", "Sessions");
+        browser.awaitTexts(".empty", "No sessions are visible with your permissions.");
+        browser.click("header a", "HAProxy");
+        browser.awaitText(".notice", "ACLs may hide some HAProxy reports");
+        browser.awaitTexts(".empty", "No HAProxy reports are visible with your permissions.");
+
+        open(MANAGEMENT_TOKEN, "#/haproxy");
+        browser.awaitText(".empty", "No HAProxy has reported its status");
+    }
+
+    @Test
+    void asksToSignInAgainWhenTokenNoLongerExists() {
+        open("deleted", "#/services");
+        browser.awaitText(".sign-in", "Your token has expired or was deleted");
+        browser.fill("[name=token]", MANAGEMENT_TOKEN);
+        browser.press("Enter");
+        browser.awaitText(".name-cell", "payment");
+    }
+
+    @Test
+    void listsPermissionsThatTokenInheritsFromRole() throws Exception {
+        put(
+                "/v1/acl/token",
+                """
+                {"Description": "Ann", "Roles": [{"Name": "ops"}], "ServiceIdentities": [{"ServiceName": "web"}], "ExpirationTTL": "8h30m"}
+                """);
+        open(MANAGEMENT_TOKEN, "#/acls/tokens?q=Ann");
+
+        browser.awaitTexts(
+                "[aria-label=Tokens] .wide-cell",
+                "Full access Role ops (global-management) Service identity web");
+        assertThat(browser.texts("[data-label=Expires]").getFirst()).endsWith("In 8 h");
+    }
+
+    @Test
+    void createsEditsAndDeletesPolicy() throws Exception {
+        open(MANAGEMENT_TOKEN, "#/acls/policies");
+        browser.click("a", "Create policy");
+        browser.fill("[name=name]", "created");
+        browser.fill("[name=rules]", "not a rule {");
+        browser.fill("[name=datacenters]", "dc1, dc2");
+        browser.click("button", "Create policy");
+        browser.awaitText("[role=alert]", "");
+        browser.fill("[name=rules]", "# first");
+        browser.click("button", "Create policy");
+
+        browser.click(".name-cell a", "created");
+        browser.fill("[name=rules]", "# second");
+        save("Saved");
+        assertThat(get("/v1/acl/policy/name/created").toString())
+                .contains("\"Rules\":\"# second\"", "\"Datacenters\":[\"dc1\",\"dc2\"]");
+
+        delete("policy");
+        assertThat(get("/v1/acl/policies").findValuesAsText("Name")).doesNotContain("created");
+    }
+
+    @Test
+    void createsEditsAndDeletesRole() throws Exception {
+        open(MANAGEMENT_TOKEN, "#/acls/roles/create");
+        browser.fill("[name=name]", "deployer");
+        browser.click(".option", "reader");
+        browser.click("button", "Add node identity");
+        browser.fill("[name=node]", "web1");
+        browser.click("button", "Add templated policy");
+        browser.click("button", "Create role");
+        browser.awaitText("td", "Templated policy builtin/dns");
+
+        browser.click(".name-cell a", "deployer");
+        browser.click("button", "Remove");
+        save("Saved");
+        JsonNode role = get("/v1/acl/role/name/deployer");
+        assertThat(role.at("/Policies/0/Name").asText()).isEqualTo("reader");
+        assertThat(role.at("/TemplatedPolicies/0/TemplateName").asText()).isEqualTo("builtin/dns");
+        assertThat(role.path("NodeIdentities")).isEmpty();
+
+        delete("role");
+        assertThat(get("/v1/acl/roles").findValuesAsText("Name")).doesNotContain("deployer");
+    }
+
+    @Test
+    void createsEditsAndDeletesTokenAndCopiesItsSecret() throws Exception {
+        open(MANAGEMENT_TOKEN, "#/acls/tokens/create");
+        browser.fill("[name=description]", "temporary");
+        browser.fill("[name=ttl]", "2h");
+        browser.click(".option", "Local token");
+        browser.click(".option", "ops");
+        browser.click("button", "Add service identity");
+        browser.fill("[name=service]", "web");
+        browser.fill("[name=datacenters]", "dc1");
+        browser.click("button", "Create token");
+        browser.click(".secret button", "Copy");
+        browser.awaitText(".secret button", "Copied");
+        String accessorId = browser.texts(".copyable code").getLast();
+        JsonNode token = get("/v1/acl/token/" + accessorId);
+
+        assertThat(token.toString())
+                .contains(
+                        "\"Local\":true",
+                        "\"Name\":\"ops\"",
+                        "{\"ServiceName\":\"web\",\"Datacenters\":[\"dc1\"]}");
+        assertThat(
+                        Duration.between(
+                                Instant.parse(token.path("CreateTime").asText()),
+                                Instant.parse(token.path("ExpirationTime").asText())))
+                .hasHours(2);
+        browser.click(".identity a", "");
+        browser.fill("[name=token]", "");
+        browser.paste();
+        browser.awaitTrue("document.activeElement.value === " + token.path("SecretID"));
+
+        open(MANAGEMENT_TOKEN, "#/acls/tokens/" + accessorId);
+        browser.click(".option", "ops");
+        save("Saved");
+        assertThat(get("/v1/acl/token/" + accessorId).path("Roles")).isEmpty();
+
+        delete("token");
+        assertThat(get("/v1/acl/tokens").findValuesAsText("AccessorID")).doesNotContain(accessorId);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    policy | policies | ID         | "Name": "full", "Rules": "# a\\r\\n# b\\r\\n", "Datacenters": ["dc2", "dc1"]
+                    role   | roles    | ID         | "Name": "full", GRANTS
+                    token  | tokens   | AccessorID | "Local": true, "ExpirationTTL": "1h", "Roles": [{"Name": "ops"}], GRANTS
+                    """)
+    void savesOnlyEditedFields(String kind, String plural, String idField, String fields)
+            throws Exception {
+        String body =
+                "{\"Description\": \"before\", %s}".formatted(fields.replace("GRANTS", ALL_GRANTS));
+        String id = put("/v1/acl/" + kind, body).path(idField).asText();
+        String path = "/v1/acl/" + kind + "/" + id;
+        JsonNode original = get(path);
+        open(MANAGEMENT_TOKEN, "#/acls/" + plural + "/" + id);
+
+        save("No changes to save");
+        assertThat(get(path)).isEqualTo(original);
+
+        browser.fill("[name=description]", "after");
+        save("Saved");
+        JsonNode saved = get(path);
+        assertThat(
+                        saved.propertyStream()
+                                .filter(field ->
+                                        !field.getValue().equals(original.get(field.getKey())))
+                                .map(Map.Entry::getKey))
+                .containsExactlyInAnyOrder("Description", "Hash", "ModifyIndex");
+        assertThat(saved.size()).isEqualTo(original.size());
+    }
+
+    @Test
+    void reportsConflictAndKeepsOtherFieldsWhenPolicyChangesDuringEdit() throws Exception {
+        String policy = "{\"Name\": \"shared\", \"Description\": \"%s\", \"Rules\": \"%s\"}";
+        String id =
+                put("/v1/acl/policy", policy.formatted("original", "# original"))
+                        .path("ID")
+                        .asText();
+        open(MANAGEMENT_TOKEN, "#/acls/policies/" + id);
+        browser.fill("[name=rules]", "# mine");
+
+        put("/v1/acl/policy/" + id, policy.formatted("theirs", "# theirs"));
+        browser.click("button", "Save");
+        browser.awaitText("[role=alert]", "Rules: # theirs");
+        assertThat(get("/v1/acl/policy/" + id).path("Rules").asText()).isEqualTo("# theirs");
+        save("Saved");
+
+        assertThat(get("/v1/acl/policy/" + id).toString())
+                .contains("\"Rules\":\"# mine\"", "\"Description\":\"theirs\"");
+    }
+
+    /** Loads the UI again, signed in with the given secret, or signed out if it is empty. */
+    private static void open(String secret, String fragment) {
+        browser.value(
+                "sessionStorage.clear(); sessionStorage.setItem('X-Consul-Token', '%s')"
+                        .formatted(secret));
+        String query = "?load=" + ++pageLoads;
+        browser.open("http://" + agent.http() + "/ui/" + query + fragment);
+        browser.awaitTrue("location.search === '%s'".formatted(query));
+    }
+
+    private static void save(String expectedOutcome) {
+        browser.click("button", "Save");
+        browser.awaitTexts("form [role=status]", expectedOutcome);
+    }
+
+    private static void delete(String kind) {
+        browser.click("button", "Delete " + kind);
+        browser.click("dialog button", "Delete " + kind);
+        browser.awaitText("h1", "Access control");
+    }
+
+    private static JsonNode get(String path) throws Exception {
+        var response = agent.client().get(path, TIMEOUT);
+        assertThat(response.status()).as(response.text()).isEqualTo(200);
+        return Json.tree(response.body());
+    }
+
+    private static JsonNode put(String path, String body) throws Exception {
+        var response = agent.client().put(path, body.getBytes(UTF_8), TIMEOUT);
+        assertThat(response.status()).as(response.text()).isEqualTo(200);
+        return response.body().length == 0 ? Json.mapper().nullNode() : Json.tree(response.body());
+    }
+}

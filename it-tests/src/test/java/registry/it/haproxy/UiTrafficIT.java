@@ -1,0 +1,127 @@
+package registry.it.haproxy;
+
+import static org.awaitility.Awaitility.await;
+
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import registry.api.json.Json;
+import registry.it.AgentProcess;
+import registry.it.Browser;
+
+/** Tests the traffic view of the web UI with an agent, registry-haproxy, HAProxy and Chromium. */
+@Timeout(180)
+final class UiTrafficIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    private static final String CONFIG =
+            """
+            frontends:
+              public: {bind: "127.0.0.1:%d", default: web}
+            services:
+              web:
+                route: {frontend: public, hosts: [shop.example.org], paths: [/cart]}
+                split: [{tags: [canary], percent: 20}]
+                on_empty: drop
+            """;
+
+    @TempDir private Path directory;
+    @TempDir private Path profile;
+
+    private final AtomicInteger canaryStatus = new AtomicInteger(200);
+
+    @Test
+    void showsRoutesSharesErrorsAndOutage() throws Exception {
+        Browser.assumeInstalled();
+        HttpServer stable = backend(new AtomicInteger(200));
+        HttpServer canary = backend(canaryStatus);
+        try (AgentProcess agent =
+                        AgentProcess.agent().with("ui_config", Map.of("enabled", true)).start();
+                Site site =
+                        Site.start(
+                                directory,
+                                agent,
+                                created -> {
+                                    register(created, "stable", stable);
+                                    register(created, "canary", canary);
+                                    created.writeInput("", CONFIG.formatted(created.front()));
+                                });
+                var browser = new Browser(profile)) {
+            browser.open("http://" + agent.http() + "/ui/#/services/web");
+            browser.awaitTexts(".routes b", "shop.example.org/cart", "Default route");
+            browser.awaitTexts(".target b", "n1/stable", "n1/canary");
+            browser.awaitTexts(".share", "80% of the traffic", "20% of the traffic");
+            browser.awaitText(".backend.passing", "2 of 2 instances up");
+
+            try (var _ = new OpenLoop(site.front(), 100)) {
+                assertReportIsNotRewritten(agent);
+                canaryStatus.set(500);
+                setCheck(site, "stable", "fail");
+                browser.awaitText(".target", "Up, but requests fail");
+                browser.awaitText(".target", "Excluded: critical");
+                browser.awaitTrue(
+                        "/Error rate \\d+0%/.test(document.querySelector('.backend').innerText)");
+            }
+
+            setCheck(site, "canary", "fail");
+            browser.awaitText(".backend.critical", "No instance available");
+            browser.awaitText(".traffic h3 .status", "Critical");
+            browser.click(".traffic h3 a", "HAProxy on n1");
+            browser.awaitText("h2 .status", "Critical");
+            browser.assertNoErrors();
+        } finally {
+            stable.stop(0);
+            canary.stop(0);
+        }
+    }
+
+    /** Waits for a period in which requests flow and the report's index does not change. */
+    private static void assertReportIsNotRewritten(AgentProcess agent) {
+        var lastIndex = new AtomicInteger();
+        await().atMost(TIMEOUT)
+                .during(Duration.ofSeconds(3))
+                .until(() -> {
+                    byte[] reports =
+                            agent.client().get("/v1/kv/registry-haproxy/?recurse", TIMEOUT).body();
+                    int index = Json.tree(reports).at("/0/ModifyIndex").asInt();
+                    return lastIndex.getAndSet(index) == index;
+                });
+    }
+
+    private static HttpServer backend(AtomicInteger status) throws IOException {
+        var server =
+                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext(
+                "/",
+                exchange -> {
+                    exchange.sendResponseHeaders(status.get(), -1);
+                    exchange.close();
+                });
+        server.start();
+        return server;
+    }
+
+    /** Registers an instance of {@code web} whose ID is also its tag. */
+    private static void register(Site site, String id, HttpServer backend) {
+        site.put(
+                site.agent(),
+                "/v1/agent/service/register",
+                """
+                {"Name": "web", "ID": "%1$s", "Tags": ["%1$s"], "Address": "127.0.0.1", "Port": %2$d,
+                 "Check": {"TTL": "1h", "Status": "passing"}}
+                """
+                        .formatted(id, backend.getAddress().getPort()));
+    }
+
+    private static void setCheck(Site site, String id, String result) {
+        site.put(site.agent(), "/v1/agent/check/" + result + "/service:" + id, "");
+    }
+}

@@ -1,0 +1,47 @@
+// Shows the permissions of a token or role.
+import {html} from '../vendor/preact.js';
+import {MANAGEMENT_POLICY_ID} from '../lib/acl.js';
+import {Name} from './text.js';
+
+const inDatacenters = datacenters => datacenters?.length > 0 ? ` in ${datacenters.join(', ')}` : '';
+
+/** Returns a [type, name] pair for each policy and identity of a token or role. */
+const directGrants = holder => [
+    ...(holder.Policies ?? []).map(policy => ['Policy', policy.Name]),
+    ...(holder.ServiceIdentities ?? []).map(({ServiceName, Datacenters}) =>
+        ['Service identity', ServiceName + inDatacenters(Datacenters)]),
+    ...(holder.NodeIdentities ?? []).map(({NodeName, Datacenter}) =>
+        ['Node identity', NodeName + inDatacenters([Datacenter])]),
+    ...(holder.TemplatedPolicies ?? []).map(({TemplateName, TemplateVariables, Datacenters}) => [
+        'Templated policy',
+        [TemplateName, TemplateVariables?.Name].filter(Boolean).join(' ')
+            + inDatacenters(Datacenters),
+    ]),
+];
+
+/** Returns the holder's roles, each with its grants if `roles` contains it. */
+const rolesOf = (holder, roles) =>
+    (holder.Roles ?? []).map(link => roles.find(role => role.ID === link.ID) ?? link);
+
+/** Returns [type, name] pairs for everything that grants permissions to a token or role. */
+export function grantsOf(holder, roles = []) {
+    const roleGrants = rolesOf(holder, roles).map(role => {
+        const names = directGrants(role).map(([, name]) => name).join(', ');
+        return ['Role', names ? `${role.Name} (${names})` : role.Name];
+    });
+    return [...roleGrants, ...directGrants(holder)];
+}
+
+/** `roles` is the list of all roles, which reveals what a token inherits from its roles. */
+export function Grants({holder, roles = []}) {
+    const grants = grantsOf(holder, roles);
+    const hasFullAccess = [holder, ...rolesOf(holder, roles)]
+        .some(each => each.Policies?.some(policy => policy.ID === MANAGEMENT_POLICY_ID));
+    if (grants.length === 0) {
+        return html`<span class="muted">No policies, roles or identities</span>`;
+    }
+    return html`
+        ${hasFullAccess && html`<span class="tag full-access">Full access</span> `}
+        ${grants.map(([type, name]) => html`
+            <span class="tag">${type} <b><${Name} text=${name}/></b></span>${' '}`)}`;
+}

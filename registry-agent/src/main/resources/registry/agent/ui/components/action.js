@@ -1,0 +1,77 @@
+// Buttons that change the cluster after a confirmation.
+import {html, useState} from '../vendor/preact.js';
+import {config} from '../lib/config.js';
+import {Copyable} from './copy.js';
+import {Dialog} from './dialog.js';
+import {Field, TextInput, useSubmit} from './form.js';
+import {ErrorNotice} from './page.js';
+import {Name} from './text.js';
+
+/**
+ * A button for a change to the cluster. It opens a dialog that describes the change (the children)
+ * and shows the equivalent command. A read-only UI has no such buttons.
+ *
+ * @param {object} props
+ * @param {string} props.label
+ * @param {function(string): Promise} props.run makes the change, given the reason
+ * @param {function(string): string} props.command returns the command, given the reason
+ * @param {boolean} [props.destructive]
+ * @param {boolean} [props.asksForReason]
+ * @param {string} [props.confirmation] text that the user must type to confirm
+ * @param {string} [props.node] the node whose agent must make the change. Unless that agent serves
+ *     the UI, the dialog only shows the command to run there.
+ */
+export function Action(props) {
+    const [open, setOpen] = useState(false);
+    const close = () => setOpen(false);
+    return !config.readOnly && html`
+        <button type="button" class=${props.destructive ? 'destructive' : null}
+            onClick=${() => setOpen(true)}>${props.label}…</button>
+        ${open && html`
+            <${Dialog} title=${props.label} onClose=${close}>
+                <${ActionForm} ...${props} onClose=${close}/>
+            <//>`}`;
+}
+
+function ActionForm(props) {
+    const {label, run, command, destructive, asksForReason, confirmation, node, onClose} = props;
+    const [reason, setReason] = useState('');
+    const [typed, setTyped] = useState('');
+    const isRemote = node !== undefined && node !== config.node;
+    const canRun = !isRemote && (confirmation === undefined || typed === confirmation);
+    const {submit, error} = useSubmit(async () => {
+        if (canRun) {
+            await run(reason);
+            onClose();
+        }
+    });
+    return html`
+        <form class="stack" onSubmit=${submit}>
+            <p>${props.children}</p>
+            ${asksForReason && html`
+                <${Field} label="Reason" hint="Optional. Other operators can see it.">
+                    <${TextInput} value=${reason} onChange=${setReason} maxlength="200"/>
+                <//>`}
+            ${confirmation !== undefined && html`
+                <${Field}
+                    label=${html`Type <code><${Name} text=${confirmation}/></code> to confirm`}>
+                    <${TextInput} value=${typed} onChange=${setTyped}/>
+                <//>`}
+            <div class="field">
+                <span class="field-label">
+                    ${isRemote
+                        ? html`Run this command on <${Name} text=${node}/>`
+                        : 'Equivalent command'}
+                </span>
+                <${Copyable} text=${command(reason)}/>
+            </div>
+            <${ErrorNotice} message=${error}/>
+            <div class="actions">
+                <button type="button" onClick=${onClose}>${isRemote ? 'Close' : 'Cancel'}</button>
+                ${!isRemote && html`
+                    <button class="primary ${destructive ? 'destructive' : ''}" disabled=${!canRun}>
+                        ${label}
+                    </button>`}
+            </div>
+        </form>`;
+}

@@ -1,0 +1,83 @@
+// Health checks, and the actions that affect them.
+import {html} from '../vendor/preact.js';
+import {request, url} from '../lib/api.js';
+import {curlCommand, formatTime, longText, sanitize, shellQuote} from '../lib/format.js';
+import {checkOutput, checkStatus, urgency} from '../lib/status.js';
+import {Action} from './action.js';
+import {Section} from './page.js';
+import {Status} from './status.js';
+import {Age, Name} from './text.js';
+
+/** The address of the local agent in commands that the user runs on another node. */
+export const LOCAL_AGENT = 'http://127.0.0.1:8500';
+
+export function CheckList({checks}) {
+    const rank = check => urgency(checkStatus(check));
+    return checks.length > 0 && html`
+        <${Section} title="Health checks">
+            ${checks.toSorted((one, other) => rank(one) - rank(other))
+                .map(check => html`<${Check} key=${check.CheckID} check=${check}/>`)}
+        <//>`;
+}
+
+/** A check with its output. A passing check is collapsed. */
+function Check({check}) {
+    const status = checkStatus(check);
+    const output = checkOutput(check);
+    const details = [
+        `ID ${check.CheckID}`,
+        check.Type && `type ${check.Type}`,
+        check.Interval && `interval ${check.Interval}`,
+        check.Timeout && `timeout ${check.Timeout}`,
+        check.Notes !== output && check.Notes,
+    ];
+    return html`
+        <details class="check card" open=${status !== 'passing'}>
+            <summary>
+                <span class="disclosure"></span>
+                <b><${Name} text=${check.Name}/></b>
+                <${Status} status=${status} labeled/>
+                ${check.Since && html`
+                    <small>
+                        for <${Age} time=${check.Since}/>, since ${formatTime(check.Since)}
+                    </small>`}
+            </summary>
+            ${output && html`<pre tabindex="0">${longText(output)}</pre>`}
+            <div class="check-footer">
+                <small>${details.filter(Boolean).map(sanitize).join(' · ')}</small>
+                ${check.Interval && html`<${RunCheck} check=${check}/>`}
+            </div>
+        </details>`;
+}
+
+function RunCheck({check}) {
+    const path = url`/v1/agent/check/run/${check.CheckID}`;
+    return html`
+        <${Action} label="Run check" node=${check.Node} run=${() => request('PUT', path)}
+            command=${() => curlCommand(LOCAL_AGENT + path, '-X PUT')}>
+            Runs <b><${Name} text=${check.Name}/></b> immediately instead of waiting for its
+            interval of ${check.Interval}.
+        <//>`;
+}
+
+/** Enables or disables maintenance mode for an instance or, without `instanceId`, for a node. */
+export function MaintenanceAction({node, instanceId, checks}) {
+    const checkId = instanceId ? `_service_maintenance:${instanceId}` : '_node_maintenance';
+    const enable = !checks.some(check => check.CheckID === checkId);
+    const path =
+        instanceId ? url`/v1/agent/service/maintenance/${instanceId}` : '/v1/agent/maintenance';
+    const run = reason => request('PUT', path + url`?enable=${enable}&reason=${reason}`);
+    const command = reason => [
+        `registry maint ${enable ? '-enable' : '-disable'}`,
+        instanceId && `-service=${shellQuote(instanceId)}`,
+        reason && `-reason=${shellQuote(reason)}`,
+    ].filter(Boolean).join(' ');
+    const target = html`<b><${Name} text=${instanceId ?? `all instances on ${node}`}/></b>`;
+    return html`
+        <${Action} label=${enable ? 'Enable maintenance' : 'Disable maintenance'} node=${node}
+            asksForReason=${enable} run=${run} command=${command}>
+            ${enable
+                ? html`Removes ${target} from DNS and load balancers.`
+                : html`Returns ${target} to DNS and load balancers if the health checks pass.`}
+        <//>`;
+}

@@ -1,0 +1,86 @@
+// The table of a service's instances, or of the instances on a node.
+import {html} from '../vendor/preact.js';
+import {firstLine, formatAddress} from '../lib/format.js';
+import {instanceHref} from '../lib/router.js';
+import {matches, metaTerms, tagTerms} from '../lib/search.js';
+import {checkOutput, checkStatus, combinedStatus} from '../lib/status.js';
+import {statusColumn, Table} from './table.js';
+import {Age, Link, NodeLink, ServiceLink, Tags} from './text.js';
+
+/** Returns the check that caused an instance's status: the first to fail or the last to pass. */
+function decisiveCheck(checks, status) {
+    const changedAt = check => Date.parse(check.Since) || 0;
+    return checks.filter(check => checkStatus(check) === status)
+        .sort((one, other) => changedAt(one) - changedAt(other))
+        .at(status === 'passing' ? -1 : 0);
+}
+
+function toRow({Node, Service, Checks}) {
+    const status = combinedStatus(Checks);
+    const address = formatAddress(Service.Address || Node.Address, Service.Port);
+    return {node: Node.Node, service: Service, checks: Checks, status, address};
+}
+
+const rowTerms = ({node, service, checks, status, address}) => [
+    `node:${node}`, service.ID, service.Service, address, `is:${status}`,
+    tagTerms(service.Tags), metaTerms(service.Meta), checks.map(check => check.Output),
+];
+
+const sinceOf = row => decisiveCheck(row.checks, row.status)?.Since;
+
+const NODE_COLUMN = {
+    label: 'Node',
+    width: '2fr',
+    sortKey: row => row.node,
+    cell: row => html`<${NodeLink} name=${row.node}/>`,
+};
+
+const SERVICE_COLUMN = {
+    label: 'Service',
+    width: '2fr',
+    sortKey: row => row.service.Service,
+    cell: row => html`<${ServiceLink} name=${row.service.Service}/>`,
+};
+
+const columns = onNode => [
+    statusColumn(row => row.status),
+    {
+        label: 'Instance',
+        class: 'name-cell',
+        width: '2.5fr',
+        sortKey: row => row.service.ID,
+        cell: ({node, service}) => html`
+            <${Link} href=${instanceHref(service.Service, node, service.ID)} text=${service.ID}
+                primary/>`,
+    },
+    onNode ? SERVICE_COLUMN : NODE_COLUMN,
+    {
+        label: 'Address',
+        class: 'code',
+        width: '3fr',
+        sortKey: row => row.address,
+        cell: row => row.address,
+    },
+    {label: 'Tags', width: '2fr', cell: row => html`<${Tags} tags=${row.service.Tags}/>`},
+    {
+        label: 'Duration',
+        width: '96px',
+        sortKey: row => -Date.parse(sinceOf(row)) || 0,
+        cell: row => html`<${Age} time=${sinceOf(row)}/>`,
+    },
+    {
+        label: 'Check output',
+        class: 'output wide-cell',
+        width: '6fr',
+        cell: ({checks, status}) =>
+            status !== 'passing' && firstLine(checkOutput(decisiveCheck(checks, status))),
+    },
+];
+
+/** `entries` are as in /v1/health/service. With `onNode`, a service column replaces the node. */
+export function InstanceTable({entries, search, onNode}) {
+    const rows = entries.map(toRow).filter(row => !search || matches(search, rowTerms(row)));
+    return html`
+        <${Table} name="Instances" columns=${columns(onNode)} rows=${rows}
+            rowKey=${row => `${row.node}/${row.service.ID}`}/>`;
+}

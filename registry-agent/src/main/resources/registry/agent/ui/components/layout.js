@@ -1,0 +1,179 @@
+// The parts that surround every page: top bar, banners and footer.
+import {html, useState} from '../vendor/preact.js';
+import {config, selectDatacenter} from '../lib/config.js';
+import {formatTime, sanitize} from '../lib/format.js';
+import {areAclsEnabled, currentToken, isSignedIn, signOut, tokenName} from '../lib/identity.js';
+import {
+    cancelNavigation, confirmNavigation, isNavigationBlocked, setSearch,
+} from '../lib/router.js';
+import {
+    healthSummary, isPaused, lastLeaderContact, query, staleDataError, togglePause,
+} from '../lib/store.js';
+import {Dialog} from './dialog.js';
+import {DocsLink} from './docs.js';
+import {Name} from './text.js';
+
+/** Lists the known datacenters, starting with the agent's own. */
+export const DATACENTERS = '/v1/catalog/datacenters';
+
+/** The entries of the main navigation. `sections` are the first segments of their routes. */
+export const NAVIGATION = [
+    {label: 'Overview', href: '#/', shortcut: 'o', sections: ['']},
+    {label: 'Services', href: '#/services', shortcut: 's', sections: ['services']},
+    {label: 'Nodes', href: '#/nodes', shortcut: 'n', sections: ['nodes']},
+    {label: 'Key/Value', href: '#/kv', shortcut: 'k', sections: ['kv', 'key']},
+    {label: 'Sessions', href: '#/sessions', shortcut: 'l', sections: ['sessions']},
+    {label: 'HAProxy', href: '#/haproxy', shortcut: 'h', sections: ['haproxy']},
+    {label: 'Cluster', href: '#/cluster', shortcut: 'c', sections: ['cluster']},
+    {label: 'ACLs', href: '#/acls', shortcut: 'a', sections: ['acls']},
+];
+
+/** The logo is the same image as the favicon. */
+export const Logo = () =>
+    html`<img class="logo" alt="" src=${document.querySelector('link[rel=icon]').href}/>`;
+
+export const Layout = ({route, criticalCount, showsSummary, children}) => html`
+    <header>
+        <a class="brand" href="#/"><${Logo}/>registry</a>
+        <${DatacenterPicker}/>
+        <${Navigation} section=${route.section} criticalCount=${criticalCount}/>
+        <input id="search" type="search" aria-label="Search" placeholder="Search"
+            value=${route.search} onInput=${event => setSearch(event.target.value)}/>
+        <${Identity}/>
+    </header>
+    <main>
+        <${StaleDataBanner} showsSummary=${showsSummary}/>
+        ${children}
+        <p class="visually-hidden" role="status">${sanitize(healthSummary()?.Message)}</p>
+    </main>
+    <footer>
+        <${ConnectionState}/>
+        <span>Agent <${Name} text=${config.node}/></span>
+        ${currentToken() && html`
+            <span class="phone-only">
+                Signed in as <${Name} text=${tokenName(currentToken())}/>
+            </span>`}
+        <${Shortcuts}/>
+        <${DocsLink}/>
+    </footer>
+    ${isNavigationBlocked() && html`<${UnsavedChangesDialog}/>`}`;
+
+function DatacenterPicker() {
+    const datacenters = query(DATACENTERS).data ?? [];
+    if (datacenters.length < 2) {
+        return html`<span class="tag datacenter">${config.datacenter}</span>`;
+    }
+    const select = ({target}) => selectDatacenter(target.selectedIndex > 0 ? target.value : '');
+    return html`
+        <select class="datacenter" aria-label="Datacenter" value=${config.datacenter}
+            onChange=${select}>
+            ${datacenters.map(name => html`<option value=${name}>${name}</option>`)}
+        </select>`;
+}
+
+const Navigation = ({section, criticalCount}) => html`
+    <nav class="tabs" aria-label="Main">
+        ${NAVIGATION.map(({label, href, sections}) => html`
+            <a href=${href} aria-current=${sections.includes(section) ? 'page' : null}>
+                ${label}
+                ${href === '#/' && criticalCount > 0 && html`
+                    <span class="counter">
+                        ${criticalCount}<span class="visually-hidden"> critical</span>
+                    </span>`}
+            </a>`)}
+    </nav>`;
+
+function Identity() {
+    if (!isSignedIn()) {
+        return areAclsEnabled() && html`<a class="button identity" href="#/sign-in">Sign in</a>`;
+    }
+    const token = currentToken();
+    return html`
+        <div class="identity">
+            ${token && html`
+                <a href="#/sign-in" title="Accessor ID ${token.AccessorID}">
+                    <span class="visually-hidden">Signed in as </span>
+                    <${Name} text=${tokenName(token)}/>
+                </a>`}
+            <button type="button" onClick=${signOut}>Sign out</button>
+        </div>`;
+}
+
+const hasNoLeader = () => healthSummary()?.Leader === false;
+
+/** Warns that the page is not current. `showsSummary` is true if the page itself says why. */
+function StaleDataBanner({showsSummary}) {
+    const error = staleDataError();
+    let text;
+    if (hasNoLeader()) {
+        const cause = showsSummary ? '' : `${healthSummary().Message.replace(/\.$/, '')}. `;
+        const time = lastLeaderContact() > 0 ? `, from ${formatTime(lastLeaderContact())}` : '';
+        text = `${cause}Showing the last known state${time}.`;
+    } else if (error) {
+        text = `This page has not been updated since ${formatTime(error.since)}: ${error.message}`;
+    } else if (isPaused()) {
+        text = 'Live updates are paused.';
+    }
+    return text
+        ? html`<div class="notice warning" role="alert">${sanitize(text)}</div>`
+        : null;
+}
+
+function ConnectionState() {
+    let state = hasNoLeader() || staleDataError() ? 'Stale' : 'Live';
+    if (isPaused()) {
+        state = 'Paused';
+    }
+    return html`
+        <button type="button" class="plain connection ${state.toLowerCase()}" onClick=${togglePause}
+            title=${isPaused() ? 'Resume live updates' : 'Pause live updates'}>${state}</button>`;
+}
+
+const SHORTCUTS = [
+    [['/'], 'Search'],
+    [['j'], 'Next row'],
+    [['k'], 'Previous row'],
+    [['Enter'], 'Open the row'],
+    [['Esc'], 'Leave a field, or go back'],
+    [['?'], 'Show this dialog'],
+    ...NAVIGATION.map(({label, shortcut}) => [['g', shortcut], label]),
+];
+
+function Shortcuts() {
+    const [open, setOpen] = useState(false);
+    const close = () => setOpen(false);
+    return html`
+        <button type="button" id="show-shortcuts" class="plain" onClick=${() => setOpen(true)}>
+            Keyboard shortcuts
+        </button>
+        ${open && html`
+            <${Dialog} title="Keyboard shortcuts" onClose=${close}>
+                <div class="stack">
+                    <dl class="shortcuts">
+                        ${SHORTCUTS.map(([keys, action]) => html`
+                            <div>
+                                <dt>${keys.map(key => html`<kbd>${key}</kbd> `)}</dt>
+                                <dd>${action}</dd>
+                            </div>`)}
+                    </dl>
+                    <p>
+                        A search can combine words, <code>-word</code>, <code>is:critical</code>,
+                        ${' '}<code>tag:blue</code> and <code>node:web1</code>.
+                    </p>
+                    <div class="actions"><button type="button" onClick=${close}>Close</button></div>
+                </div>
+            <//>`}`;
+}
+
+const UnsavedChangesDialog = () => html`
+    <${Dialog} title="Discard unsaved changes?" onClose=${cancelNavigation}>
+        <div class="stack">
+            <p>Your changes will be lost if you leave this page.</p>
+            <div class="actions">
+                <button type="button" onClick=${cancelNavigation}>Keep editing</button>
+                <button type="button" class="primary destructive" onClick=${confirmNavigation}>
+                    Discard changes
+                </button>
+            </div>
+        </div>
+    <//>`;

@@ -1,0 +1,141 @@
+// Sortable tables and long lists. Both render more rows as the user scrolls.
+import {html, useEffect, useMemo, useRef, useState} from '../vendor/preact.js';
+import {formatNumber} from '../lib/format.js';
+import {urgency} from '../lib/status.js';
+import {Empty} from './page.js';
+import {Status} from './status.js';
+
+const CHUNK_SIZE = 100;
+
+const collator = new Intl.Collator('en', {numeric: true});
+
+/**
+ * @typedef {object} Column
+ * @property {string} label
+ * @property {function(object): *} cell renders the content of a row's cell
+ * @property {function(object): (string|number)} [sortKey] makes the column sortable
+ * @property {string} [class] the CSS class of the column's cells
+ * @property {string} [width] a CSS grid track size; "1fr" by default
+ * @property {boolean} [labelOnPhone] whether the value needs its label in the phone layout
+ */
+
+/** @returns {Column} a column for the status icon */
+export const statusColumn = statusOf => ({
+    label: 'Status',
+    class: 'status-cell',
+    width: '76px',
+    sortKey: row => urgency(statusOf(row)),
+    cell: row => html`<${Status} status=${statusOf(row)}/>`,
+});
+
+/** Calls `callback` with whether the element is within `margin` of the viewport. */
+function useProximity(ref, margin, callback, dependencies) {
+    useEffect(() => {
+        const observer = new IntersectionObserver(
+            entries => callback(entries.at(-1).isIntersecting), {rootMargin: margin});
+        observer.observe(ref.current);
+        return () => observer.disconnect();
+    }, dependencies);
+}
+
+/** A button that also activates itself when it is about to scroll into view. */
+function ShowMore({remaining, onShow}) {
+    const button = useRef();
+    useProximity(button, '800px', isNear => isNear && onShow(), [remaining]);
+    return html`
+        <button type="button" ref=${button} onClick=${onShow}>
+            Show more (${formatNumber(remaining)} remaining)
+        </button>`;
+}
+
+/** Returns how many of `total` rows to render, and a button for more unless that is all. */
+function useRowLimit(total) {
+    const [limit, setLimit] = useState(CHUNK_SIZE);
+    const onShow = () => setLimit(current => current + CHUNK_SIZE);
+    const button = total > limit
+        && html`<${ShowMore} remaining=${total - limit} onShow=${onShow}/>`;
+    return [Math.min(limit, total), button];
+}
+
+/** A list. `children` is a function that renders an item as an `li` element. */
+export function List({items, children}) {
+    const [limit, showMore] = useRowLimit(items.length);
+    return html`
+        <ul class="list card">
+            ${items.slice(0, limit).map(children)}
+            ${showMore && html`<li key="more" class="show-more">${showMore}</li>`}
+        </ul>`;
+}
+
+/** A group of rows. To save memory, it is empty while it is far outside the viewport. */
+function Chunk({rows, columns, rowKey}) {
+    const body = useRef();
+    const [isNear, setNear] = useState(true);
+    useProximity(body, '2000px', setNear, []);
+    const cell = (row, column) => html`
+        <td class=${column.class} data-label=${column.labelOnPhone ? column.label : null}>
+            ${column.cell(row)}
+        </td>`;
+    return html`
+        <tbody ref=${body} class=${rows.length === CHUNK_SIZE ? 'full' : null}>
+            ${(isNear || rows.length < CHUNK_SIZE) && rows.map(row => html`
+                <tr key=${rowKey(row)}>${columns.map(column => cell(row, column))}</tr>`)}
+        </tbody>`;
+}
+
+function ColumnHeader({column, sort, onSort}) {
+    if (!column.sortKey) {
+        return html`<th scope="col">${column.label}</th>`;
+    }
+    const order = sort?.label === column.label ? sort.order : null;
+    const next = {label: column.label, order: order === 'ascending' ? 'descending' : 'ascending'};
+    return html`
+        <th scope="col" class="sortable" aria-sort=${order}>
+            <button type="button" onClick=${() => onSort(next)}>${column.label}</button>
+        </th>`;
+}
+
+function sortRows(rows, {sortKey}, order) {
+    const sign = order === 'ascending' ? 1 : -1;
+    const compare = (one, other) =>
+        typeof one === 'number' ? one - other : collator.compare(one, other);
+    return rows.toSorted((one, other) => sign * compare(sortKey(one), sortKey(other)));
+}
+
+/**
+ * A table that is initially sorted by its first column.
+ *
+ * @param {object} props
+ * @param {string} props.name a plural noun for the rows, such as "Services"
+ * @param {Column[]} props.columns
+ * @param {object[]} props.rows the rows that match the search
+ * @param {function(object): string} props.rowKey
+ */
+export function Table({name, columns, rows, rowKey}) {
+    const [sort, setSort] = useState({label: columns[0].label, order: 'ascending'});
+    const [limit, showMore] = useRowLimit(rows.length);
+    const sortColumn = columns.find(column => column.label === sort.label);
+    const sorted = useMemo(() => sortRows(rows, sortColumn, sort.order), [rows, sort]);
+    // Preact skips an unchanged element, so showing more rows does not render the others again.
+    const chunks = useMemo(() => [], [sorted]);
+    for (let start = chunks.length * CHUNK_SIZE; start < limit; start += CHUNK_SIZE) {
+        const chunk = sorted.slice(start, start + CHUNK_SIZE);
+        chunks.push(
+            html`<${Chunk} key=${start} rows=${chunk} columns=${columns} rowKey=${rowKey}/>`);
+    }
+    if (rows.length === 0) {
+        return html`<${Empty}>No ${name.toLowerCase()} match your search.<//>`;
+    }
+    const widths = columns.map(({width = '1fr'}) => `minmax(0, ${width})`).join(' ');
+    return html`
+        <table class="card" aria-label=${name} style=${{'--columns': widths}}>
+            <thead>
+                <tr>
+                    ${columns.map(column => html`
+                        <${ColumnHeader} column=${column} sort=${sort} onSort=${setSort}/>`)}
+                </tr>
+            </thead>
+            ${chunks}
+            ${showMore && html`<tfoot><tr><td class="show-more">${showMore}</td></tr></tfoot>`}
+        </table>`;
+}

@@ -1,0 +1,36 @@
+// Inline elements: names, links, tags and times.
+import {html} from '../vendor/preact.js';
+import {formatDuration, formatFullTime, formatTime, isKnownTime, sanitize} from '../lib/format.js';
+import {nodeHref, serviceHref} from '../lib/router.js';
+
+/** Untrusted text, isolated so that it cannot change the direction of the text around it. */
+export const Name = ({text}) => html`<bdi>${sanitize(text)}</bdi>`;
+
+/** A link with untrusted text. The j and k keys move between the links that are `primary`. */
+export const Link = ({href, text, primary}) =>
+    html`<a class=${primary ? 'row-link' : null} href=${href}><${Name} text=${text}/></a>`;
+
+export const ServiceLink = ({name, primary}) =>
+    html`<${Link} href=${serviceHref(name)} text=${name} primary=${primary}/>`;
+
+export const NodeLink = ({name, primary}) =>
+    html`<${Link} href=${nodeHref(name)} text=${name} primary=${primary}/>`;
+
+/** A link to another site. It renders nothing unless the URL is HTTP or HTTPS. */
+export const ExternalLink = ({href, children}) => /^https?:/.test(href) && html`
+    <a class="external" href=${href} target="_blank" rel="noreferrer">${children}</a>`;
+
+export const Tags = ({tags}) =>
+    (tags ?? []).map(tag => html`<span class="tag"><${Name} text=${tag}/></span> `);
+
+export const Time = ({time}) =>
+    html`<time datetime=${time} title=${formatFullTime(time)}>${formatTime(time)}</time>`;
+
+/** The time that has passed since `time`, or `fallback` if that time is not known. */
+export function Age({time, fallback = null}) {
+    if (!isKnownTime(time)) {
+        return fallback;
+    }
+    const age = formatDuration(Date.now() - Date.parse(time));
+    return html`<time datetime=${time} title=${formatFullTime(time)}>${age}</time>`;
+}

@@ -1,0 +1,145 @@
+// A chart of health over time, with one lane for each instance, node or check.
+import {html, useState} from '../vendor/preact.js';
+import {DAY, formatDuration, formatTick, formatTime, HOUR, MINUTE} from '../lib/format.js';
+import {isElection, statusPeriods} from '../lib/history.js';
+import {mostUrgent, urgency} from '../lib/status.js';
+import {Section} from './page.js';
+import {Name} from './text.js';
+
+/** The number of changes to request for a timeline. */
+export const HISTORY_LIMIT = 500;
+
+const RANGES = [15 * MINUTE, HOUR, 6 * HOUR, DAY, 7 * DAY, 30 * DAY];
+const MAX_LANES = 12;
+
+/** The initial range is the shortest that includes this many changes. */
+const INITIALLY_VISIBLE_CHANGES = 30;
+
+/** The minimum width of a bar in percent, which keeps a short failure visible. */
+const MIN_BAR_PERCENT = 0.3;
+
+/**
+ * @typedef {object} Lane
+ * @property {string} label
+ * @property {object[]} changes the changes that affect the lane, newest first
+ * @property {object[]} [checks] the current checks; undefined for a deregistered instance
+ */
+
+/**
+ * Returns a lane for each current instance, and for each former instance in the history. A lane
+ * includes the checks of the instance's node, so a node failure appears in it.
+ *
+ * @param {object[]} entries the current instances, as in /v1/health/service
+ * @param {function(string, string): string} labelOf returns the label for an instance ID and node
+ * @returns {Lane[]}
+ */
+export function instanceLanes(entries, history, labelOf) {
+    const instances = new Map();
+    const add = (node, id, checks) => instances.set(`${node}\n${id}`, {node, id, checks});
+    history.filter(change => change.ServiceID)
+        .forEach(change => add(change.Node, change.ServiceID));
+    entries.forEach(entry => add(entry.Node.Node, entry.Service.ID, entry.Checks));
+    const changesByNode = Map.groupBy(history, change => change.Node);
+    return [...instances.values()].map(({node, id, checks}) => ({
+        label: labelOf(id, node),
+        checks,
+        changes: (changesByNode.get(node) ?? [])
+            .filter(change => !change.ServiceID || change.ServiceID === id),
+    }));
+}
+
+function initialRange(history, now) {
+    const oldest = history.slice(0, INITIALLY_VISIBLE_CHANGES).at(-1);
+    const age = oldest ? now - Date.parse(oldest.Time) : 0;
+    return RANGES.find(range => range > age) ?? RANGES.at(-1);
+}
+
+/** Returns the lanes that have a period after `start`, those with failures first. */
+function visibleLanes(lanes, start, now) {
+    return lanes.map(({label, changes, checks}) => {
+        const periods = statusPeriods(changes.filter(change => !isElection(change)), checks, now)
+            .filter(period => period.end > start)
+            .map(period => ({...period, start: Math.max(period.start, start)}));
+        return {label, periods, rank: urgency(mostUrgent(periods.map(period => period.status)))};
+    }).filter(lane => lane.periods.length > 0)
+        .sort((one, other) => one.rank - other.rank || one.label.localeCompare(other.label));
+}
+
+/**
+ * @param {object} props
+ * @param {object[]} props.history all changes that the page has loaded, newest first
+ * @param {Lane[]} props.lanes
+ */
+export function Timeline({history, lanes}) {
+    const [selectedRange, setRange] = useState();
+    if (lanes.length === 0) {
+        return null;
+    }
+    const now = Date.now();
+    const range = selectedRange ?? initialRange(history, now);
+    const axis = {start: now - range, range};
+    // If the response was truncated, the status before its oldest change is not known.
+    const knownSince = history.length < HISTORY_LIMIT ? 0 : Date.parse(history.at(-1).Time);
+    const visible = visibleLanes(lanes, Math.max(axis.start, knownSince), now);
+    const elections =
+        history.filter(change => isElection(change) && Date.parse(change.Time) > axis.start);
+    const description =
+        `Health in the last ${formatDuration(range)}. See Recent changes for details.`;
+    const controls = html`<${RangePicker} range=${range} onChange=${setRange}/>`;
+    return html`
+        <${Section} title="Timeline" controls=${controls}>
+            <div class="timeline card" role="img" aria-label=${description}>
+                ${visible.slice(0, MAX_LANES).map(({label, periods}) => html`
+                    <span class="lane-label"><${Name} text=${label}/></span>
+                    <${Bars} periods=${periods} axis=${axis}/>`)}
+                ${elections.length > 0 && html`
+                    <span class="lane-label">Leader elections</span>
+                    <${Elections} elections=${elections} axis=${axis}/>`}
+                <${Ticks} axis=${axis}/>
+            </div>
+            ${visible.length > MAX_LANES && html`
+                <p class="footnote">Showing ${MAX_LANES} of ${visible.length}, failures first.</p>`}
+            ${knownSince > axis.start && html`
+                <p class="footnote">Changes before ${formatTime(knownSince)} are not shown.</p>`}
+        <//>`;
+}
+
+const RangePicker = ({range, onChange}) => html`
+    <div class="segmented" role="group" aria-label="Time range">
+        ${RANGES.map(option => html`
+            <button type="button" aria-pressed=${option === range}
+                onClick=${() => onChange(option)}>
+                ${formatDuration(option)}
+            </button>`)}
+    </div>`;
+
+const percentOf = (time, axis) => (time - axis.start) / axis.range * 100;
+
+function Bars({periods, axis}) {
+    const bar = ({status, start, end}) => {
+        const width = Math.max(MIN_BAR_PERCENT, percentOf(end, axis) - percentOf(start, axis));
+        const x = Math.min(percentOf(start, axis), 100 - width);
+        return html`
+            <rect class=${status} x="${x}%" width="${width}%" height="100%">
+                <title>${status} from ${formatTime(start)} to ${formatTime(end)}</title>
+            </rect>`;
+    };
+    // Draw the most urgent periods last, so that they are on top.
+    const ordered = periods.toSorted((one, other) => urgency(other.status) - urgency(one.status));
+    return html`<svg class="bars">${ordered.map(bar)}</svg>`;
+}
+
+const Elections = ({elections, axis}) => html`
+    <svg class="elections">
+        ${elections.map(({Node, Time}) => html`
+            <circle cx="${percentOf(Date.parse(Time), axis)}%" cy="50%" r="4">
+                <title>${Node} was elected leader at ${formatTime(Time)}</title>
+            </circle>`)}
+    </svg>`;
+
+const Ticks = ({axis: {start, range}}) => html`
+    <div class="ticks">
+        ${[0, 1, 2].map(third =>
+            html`<span>${formatTick(start + range * third / 3, range)}</span>`)}
+        <span>Now</span>
+    </div>`;

@@ -1,0 +1,77 @@
+// Requests to the agent's HTTP API.
+import {remoteDatacenter} from './config.js';
+
+const TOKEN_HEADER = 'X-Consul-Token';
+const REQUEST_TIMEOUT_MILLIS = 8_000;
+
+/** The agent's base URL. It includes the path prefix of a reverse proxy, if there is one. */
+const baseUrl = new URL('../', location.href.replace(/[?#].*/, ''));
+
+/** Template tag that percent-encodes its values, for example: url`/v1/kv/${key}`. */
+export function url(strings, ...values) {
+    const encoded = values.map(value => encodeURIComponent(String(value).toWellFormed()));
+    return String.raw({raw: strings}, ...encoded);
+}
+
+export const withParameter = (path, parameter) =>
+    path + (path.includes('?') ? '&' : '?') + parameter;
+
+/** Returns the absolute URL of an API path in the selected datacenter. */
+export function absoluteUrl(path) {
+    const target = remoteDatacenter ? withParameter(path, url`dc=${remoteDatacenter}`) : path;
+    return new URL(target.slice(1), baseUrl);
+}
+
+/** Returns the secret of the signed-in token, or an empty string. It lasts as long as the tab. */
+export const storedToken = () => sessionStorage.getItem(TOKEN_HEADER) ?? '';
+
+export function storeToken(secret) {
+    if (secret) {
+        sessionStorage.setItem(TOKEN_HEADER, secret);
+    } else {
+        sessionStorage.removeItem(TOKEN_HEADER);
+    }
+}
+
+/** Returns whether ACLs removed items from a response. */
+export const isFiltered = response => response.headers.has('X-Consul-Results-Filtered-By-ACLs');
+
+/** An error response from the agent. The message is the response body. */
+export class ApiError extends Error {
+    constructor(response, body) {
+        super(body || `The agent responded with status ${response.status}`);
+        this.status = response.status;
+        this.filtered = isFiltered(response);
+    }
+}
+
+/**
+ * Sends a request to the agent.
+ *
+ * @param {{body?: string, signal?: AbortSignal, token?: string}} options
+ * @returns {Promise<Response>} a successful response
+ * @throws {ApiError} if the response has an error status
+ */
+export async function request(method, path, {body, signal, token = storedToken()} = {}) {
+    const target = absoluteUrl(path);
+    // Browsers resolve a path segment such as "..", which would address a different endpoint.
+    if (target.pathname !== baseUrl.pathname + path.slice(1).replace(/\?.*/s, '')) {
+        throw new Error('Browsers cannot send this name in a URL. Use the command line instead.');
+    }
+    const headers = {'X-Registry-Path': 'exact', ...(token && {[TOKEN_HEADER]: token})};
+    const response = await fetch(target, {
+        method, body, signal, headers, cache: 'no-store', redirect: 'error',
+    });
+    if (!response.ok) {
+        throw new ApiError(response, await response.text());
+    }
+    return response;
+}
+
+/** Returns a signal that aborts with the given signal or after the request timeout. */
+export const withTimeout = signal =>
+    AbortSignal.any([signal, AbortSignal.timeout(REQUEST_TIMEOUT_MILLIS)]);
+
+export const getJson = async (path, options) => (await request('GET', path, options)).json();
+
+export const putJson = (path, value) => request('PUT', path, {body: JSON.stringify(value)});

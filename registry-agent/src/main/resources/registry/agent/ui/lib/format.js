@@ -1,0 +1,96 @@
+// Formatting of untrusted text, numbers, times and shell commands.
+
+/** Control and formatting characters that can hide or reorder the surrounding text. */
+const INVISIBLE_CHARACTERS =
+    /[\0-\x08\x0b-\x1f\x7f-\x9f\u061c\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g;
+
+const MAX_LINE_LENGTH = 300;
+const MAX_TEXT_LENGTH = 100_000;
+
+export const MINUTE = 60_000;
+export const HOUR = 60 * MINUTE;
+export const DAY = 24 * HOUR;
+
+/** Returns the Unicode control picture for a C0 character, and U+FFFD for any other. */
+const visibleSymbol = character =>
+    character < ' ' ? String.fromCharCode(0x2400 + character.charCodeAt(0)) : '\ufffd';
+
+/** Removes ANSI color codes from untrusted text, and makes control characters visible. */
+export const sanitize = text => String(text ?? '')
+    .replace(/\x1b\[[\d;]*m/g, '')
+    .replace(/\r\n?/g, '\n')
+    .replace(INVISIBLE_CHARACTERS, visibleSymbol);
+
+/** Returns the first non-blank line of untrusted text, sanitized and truncated. */
+export function firstLine(text) {
+    const [line] = String(text ?? '').slice(0, 2_000).trimStart().split('\n', 1);
+    return sanitize(line).slice(0, MAX_LINE_LENGTH);
+}
+
+/** Returns untrusted text sanitized and, if it is very long, truncated. */
+export function longText(text) {
+    const omitted = text.length - MAX_TEXT_LENGTH;
+    const suffix = omitted > 0 ? `\n… ${plural(omitted, 'more character')}` : '';
+    return sanitize(text.slice(0, MAX_TEXT_LENGTH)) + suffix;
+}
+
+export const capitalize = text => text.charAt(0).toUpperCase() + text.slice(1);
+
+export const formatNumber = number => number.toLocaleString('en-US');
+
+export const plural = (count, singular, pluralForm = `${singular}s`) =>
+    `${formatNumber(count)} ${count === 1 ? singular : pluralForm}`;
+
+/** Joins up to `limit` names, as in "api, web and 3 more". */
+export function nameList(names, limit = 4) {
+    const shown = names.slice(0, limit).map(sanitize).join(', ');
+    return names.length > limit ? `${shown} and ${names.length - limit} more` : shown;
+}
+
+export const formatAddress = (host, port) =>
+    sanitize(port ? `${host.includes(':') ? `[${host}]` : host}:${port}` : host);
+
+const DURATION_UNITS = [[DAY, 'd'], [HOUR, 'h'], [MINUTE, 'min'], [1_000, 's']];
+
+/** Formats milliseconds in the largest unit that fits, as in "4 min". */
+export function formatDuration(millis) {
+    const rounded = Math.max(0, Math.round(millis / 1_000) * 1_000);
+    const [size, unit] = DURATION_UNITS.find(([size]) => rounded >= size) ?? DURATION_UNITS.at(-1);
+    return `${Math.floor(rounded / size)} ${unit}`;
+}
+
+/** Returns false for a missing timestamp and for Go's zero time, which the API uses for "never". */
+export const isKnownTime = time => new Date(time ?? NaN).getTime() > 0;
+
+const timeFormat = new Intl.DateTimeFormat('en-US', {timeStyle: 'medium', hourCycle: 'h23'});
+const dayFormat = new Intl.DateTimeFormat('en-US', {day: 'numeric', month: 'short'});
+const fullFormat =
+    new Intl.DateTimeFormat('en-US', {dateStyle: 'full', timeStyle: 'long', hourCycle: 'h23'});
+
+/** Formats the local time of day, preceded by the date unless it is today. */
+export function formatTime(time) {
+    if (!isKnownTime(time)) {
+        return 'an unknown time';
+    }
+    const date = new Date(time);
+    const isToday = date.toDateString() === new Date().toDateString();
+    return `${isToday ? '' : `${dayFormat.format(date)} `}${timeFormat.format(date)}`;
+}
+
+export const formatFullTime = time => fullFormat.format(new Date(time));
+
+/** Formats a label for a time axis that spans `range` milliseconds. */
+export const formatTick = (time, range) =>
+    range > DAY ? dayFormat.format(time) : timeFormat.format(time).slice(0, 5);
+
+/** Quotes a word for a POSIX shell, if necessary. */
+export const shellQuote = word =>
+    /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll('\'', '\'\\\'\'')}'`;
+
+/** Quotes a positional argument, and puts `guard` before one that looks like a flag. */
+export const shellArgument = (word, guard = '--') =>
+    (word.startsWith('-') ? `${guard} ` : '') + shellQuote(word);
+
+/** Returns a curl command that sends the token from the environment, as the CLI does. */
+export const curlCommand = (target, ...options) =>
+    ['curl', '-H "X-Consul-Token: $CONSUL_HTTP_TOKEN"', ...options, shellQuote(target)].join(' ');

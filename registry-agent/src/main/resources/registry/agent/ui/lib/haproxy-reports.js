@@ -1,0 +1,106 @@
+// Parses the status reports that registry-haproxy publishes in the KV store.
+import {decodeBase64, decodeUtf8} from './encoding.js';
+import {mostUrgent, problemStatus} from './status.js';
+import {problemOf, query} from './store.js';
+
+export const REPORT_PREFIX = 'registry-haproxy/';
+export const HAPROXY_REPORTS = `/v1/kv/${REPORT_PREFIX}?recurse`;
+
+/** The error rate from which the health summary considers a service down. */
+const DOWN_ERROR_PERCENT = 90;
+
+/** The fields of a report, with their defaults. An array contains the template of its items. */
+const REPORT_TEMPLATE = {
+    node: '',
+    reportedAt: '',
+    inSync: false,
+    problem: '',
+    lastError: '',
+    lastErrorAt: '',
+    reloads: 0,
+    lastReloadAt: '',
+    statsPage: '',
+    omittedServices: 0,
+    services: [{
+        key: '',
+        service: '',
+        datacenter: '',
+        backup: '',
+        instances: 0,
+        up: 0,
+        down: 0,
+        drained: 0,
+        stale: false,
+        failedPercent: 0,
+        failingServers: [''],
+        differences: [{server: '', address: '', state: '', reason: ''}],
+        omittedDifferences: 0,
+        routes: [{frontend: '', bind: [''], hosts: [''], paths: ['']}],
+        servers: [{instance: '', address: '', state: '', weight: 0}],
+        detailsOmitted: false,
+    }],
+};
+
+/** Replaces values of the wrong type with defaults, because any KV writer can forge a report. */
+function conform(template, value) {
+    if (Array.isArray(template)) {
+        return Array.isArray(value) ? value.map(item => conform(template[0], item)) : [];
+    }
+    if (typeof template === 'object') {
+        return Object.fromEntries(Object.entries(template)
+            .map(([name, field]) => [name, conform(field, value?.[name])]));
+    }
+    return typeof value === typeof template ? value : template;
+}
+
+function parseJson(text) {
+    try {
+        return JSON.parse(text);
+    } catch {
+        return {problem: 'The report is not valid JSON'};
+    }
+}
+
+function parseReport({Key, Value, Session}) {
+    const json = parseJson(decodeUtf8(decodeBase64(Value)));
+    const report = conform(REPORT_TEMPLATE, json);
+    return {
+        ...report,
+        node: report.node || Key.split('/')[1],
+        key: Key,
+        // registry-haproxy holds a lock on its report for as long as it runs.
+        running: Boolean(Session),
+        expiringCertificates: Object.entries(Object(json?.expiringCertificates)),
+    };
+}
+
+const parsedReports = new WeakMap();
+
+/** Returns the reports. The page must watch {@link HAPROXY_REPORTS}. */
+export function haproxyReports() {
+    const pairs = query(HAPROXY_REPORTS).data ?? [];
+    if (!parsedReports.has(pairs)) {
+        parsedReports.set(pairs, pairs.map(parseReport));
+    }
+    return parsedReports.get(pairs);
+}
+
+/** Returns whether a backend has neither an instance nor a backup that can serve requests. */
+export const isUnavailable = ({up, backup}) => up === 0 && !backup;
+
+/** Returns the status of a backend as its clients experience it. */
+export function backendStatus(backend) {
+    const {up, failedPercent, differences, stale} = backend;
+    if (isUnavailable(backend) || failedPercent >= DOWN_ERROR_PERCENT) {
+        return 'critical';
+    }
+    const isDegraded = up === 0 || failedPercent > 0 || differences.length > 0 || stale;
+    return isDegraded ? 'warning' : 'passing';
+}
+
+/** Returns the most urgent status of an HAProxy and its backends. */
+export function reportStatus(report) {
+    const own = problemStatus(problemOf('haproxy', report.node));
+    const backends = report.running ? report.services.map(backendStatus) : ['unknown'];
+    return mostUrgent([own, ...backends]);
+}

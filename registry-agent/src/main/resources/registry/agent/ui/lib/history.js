@@ -1,0 +1,155 @@
+// Interprets the entries of /v1/health/history. All lists of changes are ordered newest first.
+import {combinedStatus, isMaintenanceCheck, SERF_HEALTH} from './status.js';
+
+/** The CheckID of an entry that records a leader election. */
+const LEADER_ELECTION = '_leader_election';
+
+/** Shorter runs of routine changes are not collapsed. */
+const MIN_COLLAPSED_CHANGES = 3;
+
+export const isElection = change => change.CheckID === LEADER_ELECTION;
+
+/** Returns whether a change registers or deregisters an instance. */
+export const isRegistrationChange = change => !change.CheckID;
+
+export const isNodeJoin = change =>
+    change.CheckID === SERF_HEALTH && !change.From && change.To === 'passing';
+
+export const changeTerms = change => [
+    change.Node, change.Name, change.CheckID, change.ServiceID, change.ServiceName, change.Output,
+    `is:${describeChange(change).status}`, `node:${change.Node}`,
+];
+
+/** Returns the status after a change, and a description of the change. */
+export function describeChange(change) {
+    const {CheckID, From, To, Output} = change;
+    if (isElection(change)) {
+        return {status: 'event', text: `Elected leader (${Output})`};
+    }
+    if (isRegistrationChange(change)) {
+        return {status: To ? 'passing' : 'removed', text: To ? 'Registered' : 'Deregistered'};
+    }
+    if (CheckID === SERF_HEALTH) {
+        const texts = {
+            'passing': From ? 'Node recovered' : 'Node joined',
+            'critical': 'Node failed: its agent is unreachable',
+            '': 'Node removed',
+        };
+        return {status: To || 'removed', text: texts[To] ?? To};
+    }
+    if (isMaintenanceCheck(CheckID)) {
+        return To && To !== 'passing'
+            ? {status: 'maintenance', text: `Maintenance enabled: ${Output}`}
+            : {status: 'passing', text: 'Maintenance disabled'};
+    }
+    return To
+        ? {status: To, text: Output || `Check is ${To}`, isOutput: Boolean(Output)}
+        : {status: 'removed', text: 'Check removed'};
+}
+
+const instanceKey = change => `${change.Node}\n${change.ServiceID}`;
+const checkKey = change => `${change.Node}\n${change.CheckID}`;
+
+/**
+ * Returns the routine changes: registrations, deregistrations, node joins, and the first result of
+ * a new instance's check if that result is passing.
+ */
+function routineChanges(changes) {
+    const routine = new Set();
+    const checksSinceRegistration = new Map();
+    for (const change of changes.toReversed()) {
+        const seenChecks = checksSinceRegistration.get(instanceKey(change));
+        if (isRegistrationChange(change)) {
+            checksSinceRegistration.set(instanceKey(change), new Set());
+            routine.add(change);
+        } else if (isNodeJoin(change)) {
+            routine.add(change);
+        } else if (seenChecks && !seenChecks.has(change.CheckID)) {
+            seenChecks.add(change.CheckID);
+            if (change.To === 'passing') {
+                routine.add(change);
+            }
+        }
+    }
+    return routine;
+}
+
+/**
+ * Groups consecutive routine changes, and consecutive changes of the same check.
+ *
+ * @returns {{routine: boolean, changes: object[]}[]}
+ */
+export function groupChanges(changes) {
+    const routineSet = routineChanges(changes);
+    const groups = [];
+    for (const change of changes) {
+        const routine = routineSet.has(change);
+        const last = groups.at(-1);
+        const continuesGroup = last?.routine === routine
+            && (routine || (!isElection(change) && checkKey(last.changes[0]) === checkKey(change)));
+        if (continuesGroup) {
+            last.changes.push(change);
+        } else {
+            groups.push({routine, changes: [change]});
+        }
+    }
+    return groups.flatMap(group => group.routine && group.changes.length < MIN_COLLAPSED_CHANGES
+        ? group.changes.map(change => ({routine: false, changes: [change]}))
+        : group);
+}
+
+/**
+ * Reconstructs the status of an instance, node or check over time. It starts from the current
+ * checks and undoes one change after another.
+ *
+ * @param {object[]} changes the changes of the checks, and the registrations of the instance
+ * @param {object[]|undefined} checks the current checks, or undefined if the subject is gone
+ * @returns {{status: string, start: number, end: number}[]} the periods in which the subject
+ *     existed, newest first. The oldest period starts at 0 if its start is not in the history.
+ */
+export function statusPeriods(changes, checks, now) {
+    let exists = checks !== undefined;
+    let statuses = new Map(checks?.map(check => [check.CheckID, check.Status]));
+    let end = now;
+    const periods = [];
+    const addPeriod = start => {
+        if (exists && start < end) {
+            const status = combinedStatus(
+                [...statuses].map(([CheckID, Status]) => ({CheckID, Status})));
+            if (periods.at(-1)?.status === status && periods.at(-1).start === end) {
+                periods.at(-1).start = start;
+            } else {
+                periods.push({status, start, end});
+            }
+        }
+        // The agents' clocks can differ, so a change can have a later time than its successor.
+        end = Math.min(end, start);
+    };
+    changes.forEach((change, position) => {
+        addPeriod(Date.parse(change.Time));
+        if (isRegistrationChange(change)) {
+            exists = !change.To;
+            statuses = lastRecordedStatuses(exists ? changes.slice(position + 1) : []);
+        } else if (change.From) {
+            statuses.set(change.CheckID, change.From);
+        } else {
+            statuses.delete(change.CheckID);
+            exists &&= !isNodeJoin(change);
+        }
+    });
+    addPeriod(0);
+    return periods;
+}
+
+/** Returns the status of each check just before a deregistration, given the older changes. */
+function lastRecordedStatuses(olderChanges) {
+    const statuses = new Map();
+    let sameRegistration = true;
+    for (const change of olderChanges) {
+        sameRegistration &&= !isRegistrationChange(change);
+        if ((sameRegistration || !change.ServiceID) && !statuses.has(change.CheckID)) {
+            statuses.set(change.CheckID, change.To || 'passing');
+        }
+    }
+    return statuses;
+}

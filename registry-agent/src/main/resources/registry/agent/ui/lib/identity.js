@@ -1,0 +1,56 @@
+// The signed-in ACL token.
+import {getJson, storedToken, storeToken} from './api.js';
+import {config} from './config.js';
+import {healthSummary, query, reset} from './store.js';
+
+const TOKEN_SELF = '/v1/acl/token/self?stale';
+
+/** The status of every ACL endpoint while ACLs are disabled. */
+const ACLS_DISABLED = 401;
+
+/** The paths that every page polls to know the identity. */
+export const IDENTITY_PATHS = [TOKEN_SELF];
+
+export const isSignedIn = () => storedToken() !== '';
+
+/** Returns the signed-in token, or undefined if there is none or it has not loaded yet. */
+export const currentToken = () => isSignedIn() ? query(TOKEN_SELF).data : undefined;
+
+export const areAclsDisabled = () => query(TOKEN_SELF).error?.status === ACLS_DISABLED;
+
+export function areAclsEnabled() {
+    const {data, error} = query(TOKEN_SELF);
+    return Boolean(data) || error?.status === 403;
+}
+
+/** Returns whether the signed-in token has expired or was deleted. */
+export const isTokenInvalid = () => isSignedIn() && query(TOKEN_SELF).error?.status === 403;
+
+/** Returns whether ACLs hide part of the cluster's health from a user who is signed out. */
+export const needsSignIn = () => !isSignedIn() && healthSummary()?.Complete === false;
+
+/** Returns a display name for a token. */
+export const tokenName = token => token.Description || `Token ${token.AccessorID.slice(0, 8)}`;
+
+/**
+ * Verifies a token and uses it for all further requests.
+ *
+ * @throws {Error} if the token does not exist or cannot be verified
+ */
+export async function signIn(secret) {
+    try {
+        await getJson(TOKEN_SELF, {token: secret});
+    } catch (error) {
+        throw error.status === 403
+            ? new Error(`This token does not exist in ${config.datacenter}, or it has expired. `
+                + 'Enter the secret ID, not the accessor ID.')
+            : error;
+    }
+    storeToken(secret);
+    reset();
+}
+
+export function signOut() {
+    storeToken('');
+    reset();
+}

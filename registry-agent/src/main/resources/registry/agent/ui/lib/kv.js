@@ -1,0 +1,22 @@
+// Writes to the KV store.
+import {request} from './api.js';
+
+/**
+ * Runs one KV operation as a transaction. Unlike the path of a KV request, a transaction can
+ * address any key, including "a//b" and "../a".
+ *
+ * @param {object} operation as in /v1/txn, except that `Flags` is a string of digits, because a
+ *     JavaScript number cannot represent every 64-bit value
+ * @throws {ApiError} with status 409 if the operation fails
+ */
+export async function kvTransaction(operation) {
+    const body = JSON.stringify([{KV: operation}]).replace(/"Flags":"(\d+)"/, '"Flags":$1');
+    try {
+        await request('PUT', '/v1/txn', {body});
+    } catch (error) {
+        if (error.status === 409) {
+            error.message = JSON.parse(error.message).Errors.map(each => each.What).join('; ');
+        }
+        throw error;
+    }
+}

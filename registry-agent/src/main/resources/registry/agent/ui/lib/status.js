@@ -1,0 +1,40 @@
+// The statuses that the UI displays: critical, warning, maintenance, passing and unknown.
+
+/** The ID of the check that reports whether a node's agent is reachable. */
+export const SERF_HEALTH = 'serfHealth';
+
+/** Sort order. Failures come before maintenance, which is intentional. */
+export const STATUSES = ['critical', 'warning', 'maintenance', 'unknown', 'passing'];
+
+/** The order in which checks determine a status. Maintenance explains any other failure. */
+const PRECEDENCE = ['maintenance', 'critical', 'warning'];
+
+const STATUS_BY_HEALTH_STATE = {
+    down: 'critical',
+    flapping: 'warning',
+    degraded: 'warning',
+    maintenance: 'maintenance',
+    unknown: 'unknown',
+};
+
+export const isMaintenanceCheck = checkId => /^_(node|service)_maintenance/.test(checkId);
+
+export const checkStatus = ({CheckID, Status}) =>
+    isMaintenanceCheck(CheckID) && Status !== 'passing' ? 'maintenance' : Status;
+
+/** Returns a check's output. A maintenance check has its reason in the notes instead. */
+export const checkOutput = check =>
+    check.Output || (checkStatus(check) === 'maintenance' ? check.Notes : '');
+
+/** Returns the status of an instance or node that has these checks. */
+export const combinedStatus = checks =>
+    PRECEDENCE.find(status => checks.some(check => checkStatus(check) === status)) ?? 'passing';
+
+/** Returns the status of a health summary or of one of its problems. No problem is passing. */
+export const problemStatus = problem => STATUS_BY_HEALTH_STATE[problem?.State] ?? 'passing';
+
+/** Returns a sort key that puts the most urgent status first. */
+export const urgency = status => STATUSES.indexOf(status);
+
+export const mostUrgent = statuses =>
+    STATUSES.find(status => statuses.includes(status)) ?? 'passing';

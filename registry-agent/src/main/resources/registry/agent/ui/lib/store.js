@@ -1,0 +1,239 @@
+// Keeps the API responses that the current page needs up to date.
+//
+// A browser allows only six connections per host for all of its tabs, so the UI cannot run one
+// blocking query per resource. Instead, one loop does the following:
+//
+// 1. Wait, with a blocking query, until the index of the catalog, KV store or sessions changes.
+// 2. Fetch the health summary.
+// 3. Fetch each watched path whose index has changed.
+//
+// Paths that those indexes do not cover are polled. A hidden or paused tab sends no requests.
+import {getJson, isFiltered, request, withParameter, withTimeout} from './api.js';
+
+const POLL_INTERVAL_MILLIS = 5_000;
+const AGENT_UNREACHABLE = 'The agent that serves this page is not responding';
+
+/**
+ * @typedef {object} Result
+ * @property {*} [data] the response body: undefined until it has loaded, and null after a 404
+ * @property {boolean} [filtered] whether ACLs removed items from the response
+ * @property {{message: string, status?: number, since: number}} [error] the current failure.
+ *     Unless access was denied, `data` is still the last successful response.
+ * @property {number} [index] the index at which a watched path was fetched
+ */
+
+/** @type {Map<string, Result>} */
+const results = new Map();
+
+/** The abort controller of each running poll loop, by path. */
+const pollLoops = new Map();
+
+let watchLoop;
+let watchedPaths = [];
+let polledPaths = [];
+let indexes = {};
+let summary;
+let problemsByName = new Map();
+let leaderSeenAt = 0;
+let paused = false;
+let listener = () => {};
+
+/** @returns {Result} the latest result for a subscribed path */
+export const query = path => results.get(path) ?? {};
+
+/** Returns the latest response of /v1/health/summary, or undefined until it has loaded. */
+export const healthSummary = () => summary;
+
+/** Returns the health summary's problem for a service, node or HAProxy, if there is one. */
+export const problemOf = (kind, name) => problemsByName.get(`${kind} ${name}`);
+
+/** Returns when this tab last saw a cluster leader, in epoch milliseconds, or 0 for never. */
+export const lastLeaderContact = () => leaderSeenAt;
+
+/** Returns an error that makes the displayed data stale, if there is one. */
+export const staleDataError = () =>
+    watchedPaths.map(path => query(path).error).find(error => error && error.status !== 403);
+
+export const isPaused = () => paused;
+
+/** Sets the function that is called after each change. */
+export function onChange(callback) {
+    listener = callback;
+}
+
+/** Replaces the sets of watched and polled paths, and discards the results of all others. */
+export function subscribe(watched, polled) {
+    const watchedChanged = watched.join() !== watchedPaths.join();
+    if (!watchedChanged && polled.join() === polledPaths.join()) {
+        return;
+    }
+    watchedPaths = watched;
+    polledPaths = polled;
+    for (const path of results.keys()) {
+        if (!watched.includes(path) && !polled.includes(path)) {
+            results.delete(path);
+        }
+    }
+    if (watchedChanged || paused || !watchLoop) {
+        paused = false;
+        restartWatchLoop();
+    }
+    updatePollLoops();
+}
+
+export function togglePause() {
+    paused = !paused;
+    refresh();
+    listener();
+}
+
+/** Restarts all loops, which fetches the polled paths immediately. */
+export function refresh() {
+    pollLoops.forEach(loop => loop.abort());
+    pollLoops.clear();
+    updatePollLoops();
+    restartWatchLoop();
+}
+
+/** Discards all results and fetches them again. Call this when the token changes. */
+export function reset() {
+    results.clear();
+    summary = undefined;
+    problemsByName = new Map();
+    paused = false;
+    refresh();
+    listener();
+}
+
+document.addEventListener('visibilitychange', refresh);
+
+const isActive = () => !document.hidden && !paused;
+
+const sleep = millis => new Promise(resolve => setTimeout(resolve, millis));
+
+function updatePollLoops() {
+    for (const [path, loop] of pollLoops) {
+        if (!polledPaths.includes(path)) {
+            loop.abort();
+            pollLoops.delete(path);
+        }
+    }
+    for (const path of polledPaths.filter(path => isActive() && !pollLoops.has(path))) {
+        const loop = new AbortController();
+        pollLoops.set(path, loop);
+        poll(path, loop.signal);
+    }
+}
+
+async function poll(path, signal) {
+    while (!signal.aborted) {
+        await fetchResult(path, signal);
+        await sleep(POLL_INTERVAL_MILLIS);
+    }
+}
+
+function restartWatchLoop() {
+    watchLoop?.abort();
+    watchLoop = new AbortController();
+    if (isActive()) {
+        watch(watchLoop.signal);
+    }
+}
+
+function indexOf(path) {
+    if (path.startsWith('/v1/kv/')) {
+        return indexes.Keys;
+    }
+    return path.startsWith('/v1/session/') ? indexes.Sessions : indexes.Catalog;
+}
+
+function isOutdated(path) {
+    const {index, error} = query(path);
+    return index === undefined || index !== indexOf(path) || error !== undefined;
+}
+
+const highestIndex = () => Math.max(0, ...Object.values(indexes));
+
+async function watch(signal) {
+    while (!signal.aborted) {
+        const previousIndex = highestIndex();
+        const mustNotBlock = !summary || watchedPaths.some(isOutdated);
+        const nextIndexes = await fetchIndexes(mustNotBlock ? 0 : previousIndex, signal);
+        if (signal.aborted) {
+            return;
+        }
+        indexes = nextIndexes;
+        await fetchSummary(signal);
+        for (const path of watchedPaths.filter(isOutdated)) {
+            await fetchResult(path, signal);
+        }
+        const failed = previousIndex === 0 || watchedPaths.some(isOutdated);
+        if (failed || highestIndex() !== previousIndex) {
+            // Update at most once per second, and on the full second, so that the servers can
+            // compute one response for all open tabs.
+            await sleep(1_000 - Date.now() % 1_000);
+        }
+    }
+}
+
+/** Blocks for up to two seconds. Returns an empty object if the request fails. */
+function fetchIndexes(minIndex, signal) {
+    // Any server can respond, unless it is partitioned from a cluster that still has a leader.
+    const consistency = summary?.Leader === false ? 'stale' : 'stale&max_stale=5s';
+    const path = `/v1/internal/ui/indexes?${consistency}&wait=2s&index=${minIndex}`;
+    return getJson(path, {signal: withTimeout(signal)}).catch(() => ({}));
+}
+
+const messageOf = error => error.status ? error.message : AGENT_UNREACHABLE;
+
+async function fetchSummary(signal) {
+    const next = await getJson('/v1/health/summary', {signal: withTimeout(signal)})
+        .catch(summaryOfError);
+    if (signal.aborted) {
+        return;
+    }
+    const previous = summary;
+    const hasCatalogData = next.Leader || next.Services > 0;
+    // If no server responded, keep showing the last known problems.
+    summary = hasCatalogData ? next : {...previous, ...next, Problems: previous?.Problems ?? []};
+    if (next.Leader) {
+        leaderSeenAt = Date.now();
+    }
+    problemsByName = new Map(
+        summary.Problems.map(problem => [`${problem.Kind} ${problem.Name}`, problem]));
+    if (JSON.stringify(previous) !== JSON.stringify(summary)) {
+        listener();
+    }
+}
+
+function summaryOfError(error) {
+    const Message = messageOf(error);
+    return error.status === 403
+        ? {State: 'unknown', Message, Leader: true, Complete: false, Problems: []}
+        : {State: 'down', Message, Leader: false, Problems: []};
+}
+
+async function fetchResult(path, signal) {
+    const index = indexOf(path);
+    // Without a leader, every server can still return its last known state.
+    const target = summary?.Leader === false ? withParameter(path, 'stale') : path;
+    let result;
+    try {
+        const response = await request('GET', target, {signal: withTimeout(signal)});
+        result = {data: await response.json(), filtered: isFiltered(response), index};
+    } catch (error) {
+        result = error.status === 404
+            ? {data: null, filtered: error.filtered, index}
+            : failedResult(query(path), error);
+    }
+    if (!signal.aborted) {
+        results.set(path, result);
+        listener();
+    }
+}
+
+function failedResult(previous, cause) {
+    const since = previous.error?.since ?? Date.now();
+    const error = {message: messageOf(cause), status: cause.status, since};
+    return cause.status === 403 ? {error} : {...previous, error};
+}

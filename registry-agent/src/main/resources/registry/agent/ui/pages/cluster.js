@@ -1,0 +1,141 @@
+// The Raft servers and the members of the gossip pool.
+import {html} from '../vendor/preact.js';
+import {remoteDatacenter} from '../lib/config.js';
+import {capitalize, formatAddress, plural, sanitize} from '../lib/format.js';
+import {matches} from '../lib/search.js';
+import {query} from '../lib/store.js';
+import {DocsLink} from '../components/docs.js';
+import {ListResult, Notice, PageHeader, Pending, Section} from '../components/page.js';
+import {statusColumn, Table} from '../components/table.js';
+import {Age, NodeLink} from '../components/text.js';
+
+const AUTOPILOT_STATE = '/v1/operator/autopilot/state';
+const MEMBERS = '/v1/agent/members';
+const AGENT_SELF = '/v1/agent/self';
+
+/** The names of the gossip statuses, indexed by their number in the API. */
+const MEMBER_STATES = ['none', 'alive', 'leaving', 'left', 'failed'];
+
+const HEAP_WARNING_PERCENT = 50;
+
+export const clusterPage = {
+    title: () => 'Cluster',
+    // The agent endpoints cannot report on a remote datacenter.
+    polls: () => remoteDatacenter ? [AUTOPILOT_STATE] : [AUTOPILOT_STATE, MEMBERS, AGENT_SELF],
+    View: ({search}) => html`
+        <${PageHeader} title="Cluster" docs="concepts/architecture.md"/>
+        <${HeapWarning}/>
+        <${Section} title="Servers"><${Servers} search=${search}/><//>
+        ${!remoteDatacenter && html`<${Section} title="Agents"><${Agents} search=${search}/><//>`}`,
+};
+
+function HeapWarning() {
+    const agent = query(AGENT_SELF).data;
+    const percent = agent?.Stats.runtime.heap_used_percent;
+    return percent >= HEAP_WARNING_PERCENT && html`
+        <${Notice} status="warning">
+            ${sanitize(agent.Config.NodeName)} uses ${percent}% of its heap. Servers reject new data
+            when the heap is nearly full.${' '}
+            <${DocsLink} page="guides/sizing.md#set-the-heap-size">Set the heap size<//>
+        <//>`;
+}
+
+function Servers({search}) {
+    const result = query(AUTOPILOT_STATE);
+    // Only the leader knows the servers' health, so an earlier response would be misleading.
+    if (!result.data || result.error) {
+        return html`<${Pending} result=${result}/>`;
+    }
+    const {Healthy, FailureTolerance} = result.data;
+    const servers = Object.values(result.data.Servers);
+    const lastIndex = Math.max(...servers.map(server => server.LastIndex));
+    const rows = servers
+        .filter(server => matches(search, server.Name, server.Address, server.Status))
+        .map(server => ({...server, lag: lastIndex - server.LastIndex}))
+        .sort((one, other) => one.Name.localeCompare(other.Name));
+    return html`
+        <p class="subtitle">
+            ${Healthy ? 'All servers are healthy. ' : 'Some servers are unhealthy. '}
+            ${FailureTolerance > 0
+                ? `The cluster can tolerate the failure of ${plural(FailureTolerance, 'server')}.`
+                : 'The cluster loses quorum if a healthy server fails.'}
+        </p>
+        <${Table} name="Servers" columns=${SERVER_COLUMNS} rows=${rows} rowKey=${row => row.ID}/>`;
+}
+
+const UNKNOWN = html`<span class="muted">Unknown</span>`;
+
+/** A negative duration means that the server has not responded to the current leader. */
+const hasResponded = server => !server.LastContact.startsWith('-');
+
+const nameColumn = label => ({
+    label,
+    class: 'name-cell',
+    sortKey: row => row.Name,
+    cell: row => html`<${NodeLink} name=${row.Name} primary/>`,
+});
+
+function lastContact(server) {
+    if (server.Status === 'leader') {
+        return null;
+    }
+    return hasResponded(server) ? `${server.LastContact} ago` : UNKNOWN;
+}
+
+const SERVER_COLUMNS = [
+    statusColumn(server => server.Healthy ? 'passing' : 'critical'),
+    nameColumn('Server'),
+    {label: 'Role', sortKey: server => server.Status, cell: server => capitalize(server.Status)},
+    {
+        label: 'Address',
+        class: 'code',
+        sortKey: server => server.Address,
+        cell: server => sanitize(server.Address),
+    },
+    {
+        label: 'Replication lag',
+        labelOnPhone: true,
+        sortKey: server => server.lag,
+        cell: server => hasResponded(server) ? plural(server.lag, 'entry', 'entries') : UNKNOWN,
+    },
+    {label: 'Last contact', labelOnPhone: true, cell: lastContact},
+    {
+        label: 'Status duration',
+        labelOnPhone: true,
+        cell: server => html`<${Age} time=${server.StableSince} fallback=${UNKNOWN}/>`,
+    },
+];
+
+function toAgentRow({Name, Addr, Port, Status, Tags}) {
+    const state = MEMBER_STATES[Status];
+    return {
+        Name,
+        state,
+        status: {alive: 'passing', failed: 'critical'}[state] ?? 'unknown',
+        type: Tags.role === 'consul' ? 'Server' : 'Client',
+        address: formatAddress(Addr, Port),
+        version: sanitize(Tags.build?.split(':').findLast(Boolean)),
+    };
+}
+
+const Agents = ({search}) => html`
+    <${ListResult} result=${query(MEMBERS)} items="agents" resource="node" empty="No agents.">
+        ${members => html`
+            <${Table} name="Agents" columns=${AGENT_COLUMNS} rowKey=${row => row.Name}
+                rows=${members.map(toAgentRow)
+                    .filter(row => matches(search, Object.values(row)))}/>`}
+    <//>`;
+
+const AGENT_COLUMNS = [
+    statusColumn(agent => agent.status),
+    nameColumn('Agent'),
+    {label: 'Type', sortKey: agent => agent.type, cell: agent => agent.type},
+    {
+        label: 'Address',
+        class: 'code',
+        sortKey: agent => agent.address,
+        cell: agent => agent.address,
+    },
+    {label: 'Gossip state', sortKey: agent => agent.state, cell: agent => capitalize(agent.state)},
+    {label: 'Version', width: '2fr', sortKey: agent => agent.version, cell: agent => agent.version},
+];

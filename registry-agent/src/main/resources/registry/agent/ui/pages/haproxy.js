@@ -1,0 +1,130 @@
+// The status that each registry-haproxy process reports.
+import {html} from '../vendor/preact.js';
+import {formatTime, plural, sanitize, shellQuote} from '../lib/format.js';
+import {
+    backendStatus, HAPROXY_REPORTS, haproxyReports, REPORT_PREFIX, reportStatus,
+} from '../lib/haproxy-reports.js';
+import {kvTransaction} from '../lib/kv.js';
+import {matches} from '../lib/search.js';
+import {problemStatus} from '../lib/status.js';
+import {problemOf, query} from '../lib/store.js';
+import {Action} from '../components/action.js';
+import {DocsLink} from '../components/docs.js';
+import {Empty, ListResult, Notice, PageHeader, Section} from '../components/page.js';
+import {Status} from '../components/status.js';
+import {statusColumn, Table} from '../components/table.js';
+import {ExternalLink, Name, ServiceLink} from '../components/text.js';
+import {describeBackend, describeServerState, formatErrorRate} from '../components/traffic.js';
+
+export const haproxyPage = {
+    title: () => 'HAProxy',
+    watches: () => [HAPROXY_REPORTS],
+    View: ({search}) => html`
+        <${PageHeader} title="HAProxy" docs="concepts/haproxy.md"/>
+        <${ListResult} result=${query(HAPROXY_REPORTS)} items="HAProxy reports" resource="key"
+            name=${REPORT_PREFIX} empty=${html`<${NoReports}/>`}>
+            ${() => haproxyReports().map(report =>
+                html`<${Report} key=${report.key} report=${report} search=${search}/>`)}
+        <//>`,
+};
+
+const NoReports = () => html`
+    <p>No HAProxy has reported its status. Run registry-haproxy next to each HAProxy.</p>
+    <${DocsLink} page="guides/haproxy-setup.md">Set up HAProxy<//>`;
+
+function Report({report, search}) {
+    const problem = problemOf('haproxy', report.node);
+    const title = html`<${Status} status=${reportStatus(report)}/><${Name} text=${report.node}/>`;
+    const controls = report.running
+        ? html`<${ExternalLink} href=${report.statsPage}>HAProxy statistics<//>`
+        : html`<${RemoveReportAction} reportKey=${report.key}/>`;
+    return html`
+        <${Section} title=${title} controls=${controls}>
+            ${problem && html`
+                <${Notice} status=${problemStatus(problem)}>
+                    ${sanitize(problem.Message)}
+                    ${problem.Since && ` (since ${formatTime(problem.Since)})`}
+                <//>`}
+            ${report.running ? html`<${RunningReport} report=${report} search=${search}/>` : html`
+                <${Empty}>
+                    registry-haproxy is not running. Its last report is
+                    from ${formatTime(report.reportedAt)}.
+                <//>`}
+        <//>`;
+}
+
+function RunningReport({report, search}) {
+    const {inSync, reloads, lastReloadAt, lastError, lastErrorAt, services} = report;
+    const matchesCatalog =
+        inSync && services.every(backend => backend.differences.length === 0 && !backend.stale);
+    const backends = services.filter(backend => matches(search, report.node, backend.key,
+        backend.service, `is:${backendStatus(backend)}`, backend.differences.map(Object.values)));
+    return html`
+        <p class="subtitle">
+            ${matchesCatalog ? 'In sync with the catalog' : 'Differs from the catalog'}
+            ${` · ${plural(reloads, 'reload')}`}
+            ${lastReloadAt && `, the last at ${formatTime(lastReloadAt)}`}
+        </p>
+        ${report.expiringCertificates.map(([file, expiry]) => html`
+            <${Notice} status="warning">
+                The certificate <${Name} text=${file}/> expires at ${formatTime(expiry)}.
+            <//>`)}
+        ${services.length > 0
+            ? html`<${Table} name="Backends" columns=${COLUMNS} rows=${backends}
+                rowKey=${backend => backend.key}/>`
+            : html`<${Empty}>This HAProxy has no backends.<//>`}
+        ${report.omittedServices > 0 && html`
+            <p class="footnote">The report omits ${plural(report.omittedServices, 'backend')}.</p>`}
+        ${lastError && !report.problem && html`
+            <p class="footnote">
+                Last error, at ${formatTime(lastErrorAt)}: <${Name} text=${lastError}/>
+            </p>`}`;
+}
+
+/** Lists how a backend differs from the catalog, and which of its servers fail requests. */
+function backendDetails({stale, failingServers, differences, omittedDifferences}) {
+    const lines = [
+        stale && 'The catalog has no healthy instance, so HAProxy keeps the last known instances',
+        ...failingServers.map(server => `${server}: Requests fail`),
+        ...differences.map(({server, state, reason}) =>
+            `${server}: ${describeServerState(state, reason).label}`),
+        omittedDifferences > 0 && plural(omittedDifferences, 'more difference'),
+    ];
+    return lines.filter(Boolean).map(line => html`<div><${Name} text=${line}/></div>`);
+}
+
+const COLUMNS = [
+    statusColumn(backendStatus),
+    {
+        label: 'Service',
+        class: 'name-cell',
+        width: '3fr',
+        sortKey: backend => backend.service,
+        cell: ({key, service}) => html`
+            <${ServiceLink} name=${service} primary/>
+            ${key !== service && html` <small>backend <${Name} text=${key}/></small>`}`,
+    },
+    {label: 'Instances', width: '3fr', sortKey: backend => backend.up, cell: describeBackend},
+    {
+        label: 'Draining',
+        labelOnPhone: true,
+        width: '100px',
+        sortKey: backend => backend.drained,
+        cell: backend => backend.drained,
+    },
+    {
+        label: 'Error rate',
+        labelOnPhone: true,
+        width: '110px',
+        sortKey: backend => backend.failedPercent,
+        cell: formatErrorRate,
+    },
+    {label: 'Details', class: 'wide-cell', width: '6fr', cell: backendDetails},
+];
+
+const RemoveReportAction = ({reportKey}) => html`
+    <${Action} label="Remove report" destructive
+        command=${() => `registry kv delete ${shellQuote(reportKey)}`}
+        run=${() => kvTransaction({Verb: 'delete', Key: reportKey})}>
+        Removes the stale status report. If registry-haproxy starts again, it publishes a new one.
+    <//>`;

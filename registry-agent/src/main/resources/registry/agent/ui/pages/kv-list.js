@@ -1,0 +1,106 @@
+// The keys under a prefix.
+import {html, useEffect, useState} from '../vendor/preact.js';
+import {getJson, url} from '../lib/api.js';
+import {config} from '../lib/config.js';
+import {plural, shellArgument} from '../lib/format.js';
+import {kvTransaction} from '../lib/kv.js';
+import {keyHref, navigate, prefixHref} from '../lib/router.js';
+import {matches} from '../lib/search.js';
+import {query} from '../lib/store.js';
+import {Action} from '../components/action.js';
+import {Field, TextInput} from '../components/form.js';
+import {Empty, ListResult, PageHeader} from '../components/page.js';
+import {List} from '../components/table.js';
+import {Link, Name} from '../components/text.js';
+
+/** Returns the path that lists one level below a prefix, or all levels for a search. */
+const keysPath = (prefix, recursive) =>
+    url`/v1/kv/${prefix}?keys` + (recursive ? '' : '&separator=/');
+
+/** Returns the prefix that contains a key or prefix. */
+export const parentPrefix = key => key.replace(/[^/]*\/?$/, '');
+
+/** Returns links to the KV root and to each level of a prefix. */
+export function kvBreadcrumbs(prefix) {
+    const segments = prefix.split('/').slice(0, -1);
+    return [
+        html`<a href="#/kv">Key/Value</a>`,
+        ...segments.map((segment, depth) => html`
+            <${Link} href=${prefixHref(`${segments.slice(0, depth + 1).join('/')}/`)}
+                text=${segment || '(empty)'}/>`),
+    ];
+}
+
+export const kvListPage = {
+    title: ({params: [prefix]}) => prefix || 'Key/Value',
+    watches: ({params: [prefix = ''], search}) => [keysPath(prefix, search)],
+    View: KeyList,
+};
+
+function KeyList({params: [prefix = ''], search}) {
+    const result = query(keysPath(prefix, search));
+    const parent = parentPrefix(prefix);
+    return html`
+        <${PageHeader} title=${prefix.slice(parent.length) || 'Key/Value'}
+            breadcrumbs=${prefix && kvBreadcrumbs(parent)}>
+            ${prefix && result.data && html`<${DeletePrefixAction} prefix=${prefix}/>`}
+        <//>
+        <${ListResult} result=${result} items="keys" resource="key" name=${prefix}
+            empty=${prefix ? 'There are no keys with this prefix.' : 'The KV store is empty.'}>
+            ${keys => html`
+                <${Keys} prefix=${prefix} keys=${keys.filter(key => matches(search, key))}/>`}
+        <//>
+        ${!config.readOnly && html`<${NewKeyForm} prefix=${prefix}/>`}`;
+}
+
+function Keys({prefix, keys}) {
+    const row = key => {
+        const isPrefix = key.endsWith('/') && key !== prefix;
+        return html`
+            <li key=${key} class=${isPrefix ? 'key prefix' : 'key'}>
+                <${Link} href=${isPrefix ? prefixHref(key) : keyHref(key)}
+                    text=${key.slice(prefix.length) || key} primary/>
+            </li>`;
+    };
+    return keys.length > 0
+        ? html`<${List} items=${keys}>${row}<//>`
+        : html`<${Empty}>No keys match your search.<//>`;
+}
+
+function NewKeyForm({prefix}) {
+    const [name, setName] = useState('');
+    const openEditor = event => {
+        event.preventDefault();
+        navigate(keyHref(prefix + name));
+    };
+    return html`
+        <form class="field-row new-key" onSubmit=${openEditor}>
+            <${Field} label="New key">
+                <${TextInput} required value=${name} onChange=${setName}
+                    placeholder="name or path/to/name"/>
+            <//>
+            <button>Create key…</button>
+        </form>`;
+}
+
+function DeletePrefixAction({prefix}) {
+    const run = async () => {
+        await kvTransaction({Verb: 'delete-tree', Key: prefix});
+        navigate(prefixHref(parentPrefix(prefix)));
+    };
+    return html`
+        <${Action} label="Delete prefix" destructive confirmation=${prefix} run=${run}
+            command=${() => `registry kv delete -recurse ${shellArgument(prefix)}`}>
+            Permanently deletes all keys with the prefix <b><${Name} text=${prefix}/></b>.
+            <${KeyCount} prefix=${prefix}/>
+        <//>`;
+}
+
+function KeyCount({prefix}) {
+    const [count, setCount] = useState();
+    useEffect(() => {
+        getJson(keysPath(prefix, true))
+            .then(keys => setCount(keys.length), () => setCount(undefined));
+    }, [prefix]);
+    return count !== undefined && ` It currently contains ${plural(count, 'key')}.`;
+}

@@ -1,0 +1,89 @@
+// One node: its checks, service instances and history.
+import {html} from '../vendor/preact.js';
+import {request, url} from '../lib/api.js';
+import {curlCommand, shellArgument, shellQuote} from '../lib/format.js';
+import {combinedStatus, SERF_HEALTH} from '../lib/status.js';
+import {query} from '../lib/store.js';
+import {Action} from '../components/action.js';
+import {RecentChanges} from '../components/change-list.js';
+import {CheckList, LOCAL_AGENT, MaintenanceAction} from '../components/checks.js';
+import {InstanceTable} from '../components/instance-table.js';
+import {ListResult, NotFound, PageHeader, Properties, Section} from '../components/page.js';
+import {Name} from '../components/text.js';
+import {HISTORY_LIMIT, instanceLanes, Timeline} from '../components/timeline.js';
+
+/** Returns the path of a node with its services and checks. */
+export const nodePath = name => url`/v1/internal/ui/node/${name}`;
+
+export const nodeHistoryPath = name => url`/v1/health/history?node=${name}&limit=${HISTORY_LIMIT}`;
+
+export const nodePage = {
+    title: ({params: [name]}) => name,
+    watches: ({params: [name]}) => [nodePath(name), nodeHistoryPath(name)],
+    View: Node,
+};
+
+function Node({params: [name], search}) {
+    const result = query(nodePath(name));
+    const history = query(nodeHistoryPath(name));
+    const node = result.data;
+    const checks = node?.Checks.filter(check => !check.ServiceID);
+    return html`
+        <${PageHeader} title=${name} status=${node && combinedStatus(checks)}
+            breadcrumbs=${[html`<a href="#/nodes">Nodes</a>`]}>
+            ${node && html`
+                <${MaintenanceAction} node=${name} checks=${checks}/>
+                <${RemoveNodeAction} name=${name} checks=${checks}/>`}
+        <//>
+        ${node
+            ? html`<${NodeDetails} result=${result} checks=${checks} history=${history.data}
+                search=${search}/>`
+            : html`<${NotFound} result=${result} item="node"/>`}
+        <${RecentChanges} result=${history} search=${search}/>`;
+}
+
+function NodeDetails({result, checks, history, search}) {
+    const node = result.data;
+    const entries = node.Services.map(Service => ({
+        Node: node,
+        Service,
+        Checks: node.Checks.filter(check => !check.ServiceID || check.ServiceID === Service.ID),
+    }));
+    const lanes = history && [
+        {label: 'Node checks', checks, changes: history.filter(change => !change.ServiceID)},
+        ...instanceLanes(entries, history, id => id),
+    ];
+    const properties =
+        [['Address', node.Address], ['ID', node.ID], ...Object.entries(node.Meta ?? {})];
+    return html`
+        <${Properties} entries=${properties}/>
+        <${CheckList} checks=${checks}/>
+        <${Section} title="Service instances">
+            <${ListResult} result=${{...result, data: entries}} items="instances" resource="service"
+                empty="This node has no service instances.">
+                ${() => html`<${InstanceTable} entries=${entries} search=${search} onNode/>`}
+            <//>
+        <//>
+        ${history && html`<${Timeline} history=${history} lanes=${lanes}/>`}`;
+}
+
+/** Removes a node whose agent has failed, or an external node, which has no agent. */
+function RemoveNodeAction({name, checks}) {
+    const agentCheck = checks.find(check => check.CheckID === SERF_HEALTH);
+    if (agentCheck?.Status === 'passing') {
+        return null;
+    }
+    const body = JSON.stringify({Node: name});
+    const run = () => agentCheck
+        ? request('PUT', url`/v1/agent/force-leave/${name}?prune`)
+        : request('PUT', '/v1/catalog/deregister', {body});
+    const command = () => agentCheck
+        ? `registry force-leave -prune ${shellArgument(name)}`
+        : curlCommand(`${LOCAL_AGENT}/v1/catalog/deregister`, '-X PUT -d', shellQuote(body));
+    return html`
+        <${Action} label="Remove node" destructive run=${run} command=${command}>
+            Removes <b><${Name} text=${name}/></b> with its services and checks from the catalog,
+            and invalidates its sessions.
+            ${agentCheck && ' The node is registered again if its agent rejoins the cluster.'}
+        <//>`;
+}

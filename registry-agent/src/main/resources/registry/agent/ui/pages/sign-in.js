@@ -1,0 +1,76 @@
+// The sign-in page. It also replaces any other page when the UI cannot work without a token.
+import {html, useState} from '../vendor/preact.js';
+import {
+    areAclsDisabled, currentToken, isTokenInvalid, needsSignIn, signIn, signOut, tokenName,
+} from '../lib/identity.js';
+import {currentRoute, navigate} from '../lib/router.js';
+import {Grants} from '../components/acl-grants.js';
+import {DocsLink} from '../components/docs.js';
+import {Field, TextInput, useSubmit} from '../components/form.js';
+import {Logo} from '../components/layout.js';
+import {ErrorNotice, Notice} from '../components/page.js';
+import {Name} from '../components/text.js';
+
+const ANONYMOUS_KEY = 'continue-anonymously';
+
+export const isSignInRequired = () =>
+    isTokenInvalid() || (needsSignIn() && !sessionStorage.getItem(ANONYMOUS_KEY));
+
+export const signInPage = {title: () => 'Sign in', View: SignIn};
+
+/** Opens the Overview, unless the sign-in page only replaces the page that the user wanted. */
+function leave() {
+    if (currentRoute().section === 'sign-in') {
+        navigate('#/');
+    }
+}
+
+function continueAnonymously() {
+    sessionStorage.setItem(ANONYMOUS_KEY, 'true');
+    signOut();
+    leave();
+}
+
+function SignIn() {
+    const [secret, setSecret] = useState('');
+    const {submit, error} = useSubmit(async () => {
+        await signIn(secret.trim());
+        sessionStorage.removeItem(ANONYMOUS_KEY);
+        leave();
+    });
+    return html`
+        <form class="sign-in card stack" onSubmit=${submit}>
+            <${Logo}/>
+            <h1 tabindex="-1">Sign in</h1>
+            <${Explanation}/>
+            <${Field} label="ACL token"
+                hint="The token is kept until you sign out or close this tab.">
+                <${TextInput} type="password" name="token" required placeholder="Secret ID"
+                    value=${secret} onChange=${setSecret}/>
+            <//>
+            <${ErrorNotice} message=${error}/>
+            <button class="primary">Sign in</button>
+            <div class="actions">
+                ${!currentToken() && html`
+                    <button type="button" class="plain" onClick=${continueAnonymously}>
+                        Continue without signing in
+                    </button>`}
+                <${DocsLink} page="guides/acl-tokens.md">How to get a token<//>
+            </div>
+        </form>`;
+}
+
+function Explanation() {
+    const token = currentToken();
+    if (token) {
+        return html`
+            <p>You are signed in as <b><${Name} text=${tokenName(token)}/></b>.</p>
+            <p><${Grants} holder=${token}/></p>`;
+    }
+    if (isTokenInvalid()) {
+        return html`<${Notice} status="warning">Your token has expired or was deleted.<//>`;
+    }
+    return areAclsDisabled()
+        ? html`<p>ACLs are disabled in this cluster, so you do not need a token.</p>`
+        : html`<p>This cluster uses ACLs. Sign in to see the health of its services and nodes.</p>`;
+}
