@@ -101,7 +101,8 @@ final class DamagedDatabaseIT {
                             server.agent()
                                     .log()
                                     .substring(before)
-                                    .contains("stays as it is until the servers have answered"));
+                                    .contains(
+                                            "waiting for a leader before replacing the damaged database"));
         }
         cluster.kill(servers);
         for (Node server : servers.subList(0, 2)) {

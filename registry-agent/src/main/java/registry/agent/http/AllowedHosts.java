@@ -11,14 +11,14 @@ import registry.common.net.IpAddresses;
 import registry.common.os.TextFiles;
 
 /**
- * The names in {@code Host} by which this agent may be asked. A page from elsewhere can let any
- * name of its own domain point at this agent (DNS rebinding), but none of these.
+ * The allowlist for the {@code Host} header, which protects against DNS rebinding. An attacker can
+ * point any name in their own domain at this agent, but none of these names.
  */
 final class AllowedHosts {
     private static final Path HOST_NAME = Path.of("/proc/sys/kernel/hostname");
     private static final Path HOSTS = Path.of("/etc/hosts");
 
-    /** Ends of names that only resolvers of a host, a cluster or a local network know. */
+    /** Domain suffixes that resolve only within a host, a cluster or a local network. */
     private static final List<String> PRIVATE =
             List.of(".internal", ".local", ".svc", ".localdomain");
 
@@ -46,8 +46,8 @@ final class AllowedHosts {
     }
 
     /**
-     * Whether nobody else decides where the name points: an IP address, or a name of this machine,
-     * this agent or the configuration.
+     * Returns whether the host is an IP address, a name of this machine or agent, or listed in
+     * {@code http_config.allowed_hosts}.
      */
     boolean isOwn(String host) {
         String name = nameIn(host);
@@ -55,15 +55,17 @@ final class AllowedHosts {
     }
 
     /**
-     * Whether the name is unknown to public DNS: that of a container, or of a service of Kubernetes
-     * whose sidecar passes requests on.
+     * Returns whether the name cannot exist in public DNS, such as a container name or the name of
+     * a Kubernetes service whose sidecar proxies requests.
      */
     static boolean isPrivate(String host) {
         String name = nameIn(host);
         return name.indexOf('.') < 0 || PRIVATE.stream().anyMatch(name::endsWith);
     }
 
-    /** Without port and last dot, in lower case; IPv6 keeps its brackets. */
+    /**
+     * Returns the host in lowercase, without the port and the trailing dot. IPv6 brackets are kept.
+     */
     private static String nameIn(String host) {
         int port = host.indexOf(':', host.indexOf(']') + 1);
         String name = port < 0 || IpAddresses.isV6(host) ? host : host.substring(0, port);
@@ -72,8 +74,8 @@ final class AllowedHosts {
     }
 
     /**
-     * No top-level domain begins with a digit, so {@code 127.1} and {@code 0x7f.1} are addresses,
-     * too.
+     * Returns whether the name is an IP address. No top-level domain starts with a digit, so forms
+     * such as {@code 127.1} and {@code 0x7f.1} also count.
      */
     private static boolean isAddress(String name) {
         String last = name.substring(name.lastIndexOf('.') + 1);

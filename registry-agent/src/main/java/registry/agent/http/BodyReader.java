@@ -16,17 +16,23 @@ import registry.common.limit.ClientQuota;
 import registry.rpc.RouteFlag;
 
 /**
- * Reads bodies of requests into memory, on threads that may wait. A body that is too long or too
- * slow is refused.
+ * The middleware that reads request bodies into memory. It enforces size limits, a minimum transfer
+ * rate and a per-client memory quota. Reads block, so they must not run on a selector thread.
  */
 final class BodyReader {
-    /** What is still read of a refused body, so that its sender gets to see the answer. */
+    /**
+     * The maximum excess that is drained from an oversized body, so that the client can read the
+     * error response.
+     */
     private static final long MAX_DISCARDED = 8 << 20;
 
-    /** The same of a request that was refused by its head. Source: Go's net/http */
+    /**
+     * The maximum body size that is drained for a request rejected by its headers, as in Go's
+     * net/http.
+     */
     private static final long MAX_SKIPPED = 256 << 10;
 
-    /** Smaller bodies are not counted. */
+    /** The size up to which a body does not count toward the client's quota. */
     private static final int SMALL = 4 << 10;
 
     private static final int TXN_GROWTH_FACTOR = 16;
@@ -34,10 +40,10 @@ final class BodyReader {
     private static final int PIECE = 16 << 10;
     private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-    /** The slowest that a body may come, after the grace. */
+    /** The minimum average transfer rate after the grace period. */
     private static final long MIN_BYTES_PER_SECOND = 1024;
 
-    /** The attribute of a request with the permit for its body. */
+    /** The request attribute that holds the quota permit for the body. */
     private static final String PERMIT = "registry.body";
 
     private final Limits limits;
@@ -48,12 +54,15 @@ final class BodyReader {
         this.dispatcher = dispatcher;
     }
 
-    /** The length that the head tells; -1 for none. */
+    /** Returns the {@code Content-Length}, or -1 if the header is absent. */
     private static long declared(Request request) {
         return request.getHeaders().getLongField(HttpHeader.CONTENT_LENGTH);
     }
 
-    /** Whether a body follows the head. HTTP/2 has no head that tells it. */
+    /**
+     * Returns whether the request may have a body. An HTTP/2 request without {@code Content-Length}
+     * is assumed to have one.
+     */
     static boolean hasBody(Request request) {
         long declared = declared(request);
         return declared > 0
@@ -63,10 +72,10 @@ final class BodyReader {
     }
 
     /**
-     * Reads the body of a request that is refused by its head: a client that sends it in a second
-     * piece would find the connection closed, and no answer.
+     * Drains the body of a request that was rejected by its headers. Otherwise a client that sends
+     * the body separately would see a closed connection instead of the response.
      *
-     * @return whether the connection may stay
+     * @return whether the connection can be kept open
      */
     static boolean skip(Request request) {
         if (request.getHeaders().contains(HttpHeader.EXPECT) || declared(request) > MAX_SKIPPED) {
@@ -88,7 +97,10 @@ final class BodyReader {
         }
     }
 
-    /** The request is carried out: its client may take any time to read the answer. */
+    /**
+     * Releases the body's quota. Called when the handler returns, because the client may take
+     * arbitrarily long to read the response.
+     */
     static void release(Request request) {
         if (request.getAttribute(PERMIT) instanceof ClientQuota.Permit permit) {
             permit.close();
@@ -96,9 +108,11 @@ final class BodyReader {
     }
 
     /**
-     * All of the body. Unless it is small, it counts until {@link #release}.
+     * Reads the whole body. A large body counts toward the client's quota until {@link #release} is
+     * called or the request completes.
      *
-     * @throws ApiException when it is refused; the rest of it is not read then
+     * @throws ApiException if the body is too large or too slow, the token is denied, or the quota
+     *     is exhausted. Part of the body may remain unread.
      */
     byte[] read(Request request, Routed routed) throws IOException {
         Route route = routed.route();
@@ -118,7 +132,8 @@ final class BodyReader {
             if (!isCounted
                     && decodedSize(route, Math.max(total, declared)) > SMALL
                     && declared <= limit) {
-                // Nobody sends all of it only to learn that the token is unknown.
+                // Check the token first, so that the client does not upload a large body only to
+                // be denied.
                 dispatcher.checkEarly(routed);
                 take(request, routed.client(), decodedSize(route, declared < 0 ? limit : declared));
                 isCounted = true;
@@ -181,7 +196,9 @@ final class BodyReader {
     }
 
     private static ApiException tooSlow() {
-        return new ApiException(ApiException.Kind.SLOW, "Request body comes too slowly");
+        return new ApiException(
+                ApiException.Kind.SLOW,
+                "Timed out reading the request body: the client is sending too slowly");
     }
 
     private int limit(Route route) {

@@ -13,13 +13,15 @@ import org.eclipse.jetty.util.BufferUtil;
 import org.eclipse.jetty.util.Callback;
 
 /**
- * Watches the connection of one blocked HTTP/1 request for a disconnect of the client. Jetty reads
- * nothing while a request is being answered, so it would notice neither FIN nor RST before the
- * answer. The watch takes the read interest instead. Bytes that arrive in that time belong to the
- * next request, and it passes them to the connection's own buffer.
+ * A detector for client disconnects during a blocking HTTP/1 request.
+ *
+ * <p>Jetty does not read from a connection while a request is being handled, so it would not notice
+ * a FIN or RST until it writes the response. This class registers the read interest in the
+ * meantime. Any bytes that arrive belong to the next pipelined request and are passed to the
+ * connection's buffer.
  */
 final class DisconnectWatch implements Callback {
-    /** What the watch's own interest is withdrawn with. */
+    /** The sentinel failure with which the watch cancels its read interest. */
     private static final Throwable ANSWERED =
             new Throwable("answered", null, false, false) {
                 private static final long serialVersionUID = 1L;
@@ -31,7 +33,7 @@ final class DisconnectWatch implements Callback {
     private final Connection connection;
     private final Runnable onGone;
 
-    /** Bytes that the connection's buffer can still take. */
+    /** The free space in the connection's buffer, in bytes. */
     @GuardedBy("this")
     private int room;
 
@@ -49,11 +51,12 @@ final class DisconnectWatch implements Callback {
     }
 
     /**
-     * Begins to watch the client of a request without a body, before the request can be answered.
-     * When the buffer is full of pipelined requests, the answer comes first.
+     * Starts watching for a disconnect. Must be called before the response is written and, with
+     * HTTP/1, only for a request without a body. If pipelined requests fill the buffer, a
+     * disconnect is not detected until the response is written.
      *
-     * @param onGone called when the client has disconnected, on a thread that must not be blocked;
-     *     possibly also after the answer
+     * @param onDisconnect called when the client disconnects, possibly after the response; must not
+     *     block
      */
     static void begin(Request request, Runnable onGone) {
         if (isHttp2(request)) {
@@ -87,7 +90,7 @@ final class DisconnectWatch implements Callback {
         }
     }
 
-    /** Gives the read interest back, just before the connection looks for its next request. */
+    /** Cancels the read interest. Called just before the connection reads its next request. */
     synchronized void stop() {
         if (done) {
             return;
@@ -98,7 +101,7 @@ final class DisconnectWatch implements Callback {
         }
     }
 
-    /** The connection is readable: bytes of a next request, or its end. */
+    /** Handles a readable connection, which has either pipelined data or reached end of stream. */
     @Override
     public void succeeded() {
         if (readAhead()) {
@@ -118,7 +121,7 @@ final class DisconnectWatch implements Callback {
         return InvocationType.NON_BLOCKING;
     }
 
-    /** Returns whether the connection has ended. */
+    /** Buffers the available input and returns whether the client has disconnected. */
     private synchronized boolean readAhead() {
         if (done || room <= 0) {
             return false;
@@ -143,7 +146,10 @@ final class DisconnectWatch implements Callback {
         return false;
     }
 
-    /** Stops the watch at the end of the exchange, before the connection is used again. */
+    /**
+     * A stream wrapper that stops the watch when the exchange ends, before the connection is
+     * reused.
+     */
     private static final class Stopping extends HttpStream.Wrapper {
         private final DisconnectWatch watch;
 

@@ -28,8 +28,8 @@ import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 
 /**
- * Calls the handlers of routes: checks the rights of a request before, turns errors into answers,
- * and measures the time.
+ * The innermost middleware, which calls a route's handler. It checks ACL permissions first,
+ * converts exceptions to error responses, and records the request latency.
  */
 final class Dispatcher {
     private static final Logger LOG = LoggerFactory.getLogger(Dispatcher.class);
@@ -39,7 +39,7 @@ final class Dispatcher {
     private final LogRateLimiter unknownTokenLog = new LogRateLimiter(Duration.ofSeconds(5));
     private final AtomicLong unknownTokens = new AtomicLong();
 
-    /** By route, each of which is one object. */
+    /** The latency series by route. Routes are compared by identity. */
     private final Map<Route, Series> series = new IdentityHashMap<>();
 
     Dispatcher(RouteTable routes, AgentConfig config, Metrics metrics, AclCache tokens) {
@@ -50,17 +50,22 @@ final class Dispatcher {
         }
     }
 
-    /** The answer to a {@link RouteFlag#READ}, if it is in memory; else null. Never waits. */
+    /**
+     * Returns the response to a {@link RouteFlag#READ} request if it is available in memory, and
+     * otherwise null. Does not block.
+     */
     @Nullable ApiResponse now(Routed routed) {
         return answer(routed, routed.route().handler()::now);
     }
 
-    /** Calls the handler of a route; whatever it throws becomes an answer too. Blocks. */
+    /**
+     * Calls the route's handler, which may block. Any exception is converted to an error response.
+     */
     ApiResponse answer(Routed routed) {
         return Objects.requireNonNull(answer(routed, routed.route().handler()::answer));
     }
 
-    /** A handler, or its part that does not wait. */
+    /** The blocking or the non-blocking method of a route handler. */
     @FunctionalInterface
     private interface Call {
         @Nullable ApiResponse answer(ApiRequest request) throws IOException, InterruptedException;
@@ -79,14 +84,15 @@ final class Dispatcher {
         } catch (ApiException e) {
             answer = ApiResponse.of(e);
         } catch (InterruptedException e) {
-            // The client has gone, or the agent stops.
+            // The client has disconnected, or the agent is shutting down.
             Thread.currentThread().interrupt();
             answer = ApiResponse.text(500, "interrupted");
         } catch (IOException e) {
             LOG.warn("request failed: path={} error={}", request.path(), e.toString());
             answer = ApiResponse.text(500, "Internal error: " + DurableFiles.explain(e));
         } catch (RuntimeException | Error e) {
-            // An error, too: the system may refuse a thread, and the client would wait for ever.
+            // Also catch Error, such as a failure to create a thread. Otherwise the client would
+            // never get a response.
             Route route = routed.route();
             LOG.error("request failed: method={} path={}", route.method(), route.path(), e);
             answer = ApiResponse.text(500, "Internal error, see the agent's log");
@@ -108,14 +114,14 @@ final class Dispatcher {
         if (unknownTokenLog.allows("")) {
             InetAddress client = request.client();
             LOG.warn(
-                    "requests with unknown tokens: address={} path={} count={}",
+                    "rejected requests with unknown ACL tokens: address={} path={} count={}",
                     client == null ? "" : client.getHostAddress(),
                     request.path(),
                     count);
         }
     }
 
-    /** Refuses what the token decides, before a large body is read. */
+    /** Resolves the token and checks permissions before a large body is read. */
     void checkEarly(Routed routed) {
         if (routed.request().known() != null) {
             tokens.load(routed.request().token());
@@ -123,7 +129,10 @@ final class Dispatcher {
         check(routed);
     }
 
-    /** Refuses a request that its handler need not see. */
+    /**
+     * Enforces the permissions that this agent checks locally, and rejects a request for another
+     * datacenter if the route cannot serve it.
+     */
     private void check(Routed routed) {
         ApiRequest request = routed.request();
         Route route = routed.route();

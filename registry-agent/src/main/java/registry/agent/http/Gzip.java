@@ -12,20 +12,23 @@ import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.server.Request;
 import registry.rpc.ApiResponse;
 
-/** Compresses bodies for clients that take it. */
+/** Gzip compression for response bodies. */
 final class Gzip {
-    /** Smaller bodies are sent as they are. Source: Consul 1.9.8. */
+    /** The minimum size of a body that is compressed, as in Consul 1.9.8. */
     static final int MIN_BYTES = 1400;
 
-    /** JSON shrinks to a tenth at the lowest level already. */
+    /** The compression level. Even the fastest level shrinks JSON to about a tenth of its size. */
     static final int LEVEL = Deflater.BEST_SPEED;
 
-    /** The last bodies compressed: a change wakes many clients, which all want the same ones. */
+    /**
+     * The most recently compressed bodies. One change can wake many blocking queries that return
+     * the same body.
+     */
     private volatile List<Zipped> last = List.of();
 
     private record Zipped(byte[] plain, byte[] zipped) {}
 
-    /** Whether an answer goes out compressed if it is long: not when it is already. */
+    /** Returns whether the client accepts gzip and the response is not already compressed. */
     static boolean isAccepted(Request request, ApiResponse answer) {
         return !String.valueOf(answer.contentType()).endsWith("gzip")
                 && ApiResponse.isAccepted(

@@ -11,8 +11,8 @@ import registry.common.client.BrowserDetector;
 import registry.common.net.IpNetwork;
 
 /**
- * Access rules: {@code block_endpoints}, {@code allow_write_http_from}, and the restrictions for
- * names of this agent and for browsers.
+ * The access rules that the routing middleware enforces: {@code block_endpoints}, {@code
+ * allow_write_http_from}, and the protections against DNS rebinding and cross-site request forgery.
  */
 final class HttpAccessRules {
     private final List<String> blocked;
@@ -37,7 +37,10 @@ final class HttpAccessRules {
         return false;
     }
 
-    /** Whether a client of that address may change anything. */
+    /**
+     * Returns whether {@code allow_write_http_from} permits writes from the address. A null
+     * address, as on a Unix socket, is always permitted.
+     */
     boolean mayWrite(@Nullable InetAddress client) {
         if (writers.isEmpty() || client == null) {
             return true;
@@ -53,7 +56,7 @@ final class HttpAccessRules {
      * check applies to all clients on loopback addresses, and elsewhere only to {@linkplain
      * BrowserDetector browsers}.
      *
-     * @param client null on a UNIX socket, which no page can reach
+     * @param client the client's address, or null on a Unix socket, which a web page cannot reach
      */
     @Nullable String hostFault(
             @Nullable InetAddress client, UnaryOperator<@Nullable String> headers) {
@@ -66,7 +69,9 @@ final class HttpAccessRules {
                                         || AllowedHosts.isPrivate(host));
         return known
                 ? null
-                : "Host \"" + host + "\" is no name of this agent, see http_config.allowed_hosts";
+                : "Host \""
+                        + host
+                        + "\" is not allowed; to allow it, add it to http_config.allowed_hosts";
     }
 
     private static String hostOf(UnaryOperator<@Nullable String> headers) {

@@ -34,18 +34,31 @@ import registry.common.tls.TlsFiles;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 
-/** The HTTP API of an agent: all routes, served by Jetty and Javalin. */
+/**
+ * The agent's HTTP API server, built on Jetty and Javalin. A request passes through this middleware
+ * chain:
+ *
+ * <ol>
+ *   <li>{@link PerClientConnectionLimiter} enforces the connection limits.
+ *   <li>{@link RequestRouter} applies the access rules and finds the route.
+ *   <li>{@link Exchange} applies the per-client quotas and moves blocking work to a virtual thread.
+ *   <li>{@link BodyReader} reads the body.
+ *   <li>{@link Dispatcher} checks ACL permissions and calls the route's handler.
+ *   <li>{@link ResponseWriter} or {@link JavalinRoutes} compresses and writes the response.
+ * </ol>
+ */
 public final class HttpApi implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HttpApi.class);
 
-    /** How long a live answer may take to end. */
+    /** How long {@link #close} waits for streaming responses to finish. */
     private static final Duration PATIENCE = Duration.ofSeconds(1);
 
     private static final int MIN_THREADS = 4;
     private static final int MAX_THREADS = 32;
 
     static {
-        // Jetty would start the JVM's MBean server to find this out: 8 % of the CPU of a start.
+        // Jetty would otherwise start the JVM's MBean server to detect this value, which takes 8%
+        // of the startup CPU time.
         System.setProperty("org.eclipse.jetty.util.referencesPerCacheLine", "16");
     }
 
@@ -94,24 +107,24 @@ public final class HttpApi implements AutoCloseable {
         threads.setName("http");
         threads.setReservedThreads(0);
         threads.setVirtualThreadsExecutor(virtualThreads);
-        // All that a burst needed end a minute after it, not one each minute.
+        // Evict all idle threads a minute after a burst, instead of one thread per minute.
         threads.setMaxEvictCount(Integer.MAX_VALUE);
         var jetty = new Server(threads);
         jetty.setErrorHandler(HttpApi::writeError);
-        // Those above it wait until others end.
+        // At this limit, new connections are not accepted until others close.
         jetty.addBean(new NetworkConnectionLimit(FileDescriptorLimit.share(10), jetty));
         return jetty;
     }
 
-    /** All routes that are served, for the test that compares them with the OpenAPI text. */
+    /** Returns all routes. Tests compare them with the OpenAPI specification. */
     RouteTable routes() {
         return routes;
     }
 
     /**
-     * Listens on all configured addresses; port 0 takes any free port.
+     * Starts listening on all configured addresses. Port 0 selects a free port.
      *
-     * @throws IOException with the address that is in use or can't be bound
+     * @throws IOException if an address is in use or cannot be bound
      */
     public void start() throws IOException {
         listeners.open();
@@ -123,32 +136,32 @@ public final class HttpApi implements AutoCloseable {
         tokens.start();
     }
 
-    /** The number of open event streams. */
+    /** Returns the number of open streaming responses. */
     int live() {
         return live.size();
     }
 
-    /** The port of the first listener without TLS, -1 when there is none. */
+    /** Returns the port of the first plain HTTP listener, or -1 if there is none. */
     public int port() {
         return listeners.port();
     }
 
-    /** The port of the first listener with TLS. */
+    /** Returns the port of the first HTTPS listener. */
     int securePort() {
         return listeners.securePort();
     }
 
-    /** The certificates of HTTPS; null when it is off. */
+    /** Returns the HTTPS certificates in use, or null if HTTPS is disabled. */
     public TlsFiles.@Nullable Loaded certificates() {
         return listeners.certificates();
     }
 
-    /** Applies what a reload can change: the certificates of HTTPS. */
+    /** Reloads the HTTPS certificates, which are the only reloadable HTTP setting. */
     public void reload(AgentConfig next) {
         listeners.reload(next);
     }
 
-    /** Ends live answers and stops listening; requests under way are cut. */
+    /** Ends streaming responses and stops listening. Requests in progress are aborted. */
     @Override
     public void close() {
         live.forEach(RequestCancellation::interrupt);
@@ -159,18 +172,21 @@ public final class HttpApi implements AutoCloseable {
         try {
             jetty.stop();
         } catch (Exception e) {
-            LOG.warn("http: stop failed: error={}", e.toString());
+            LOG.warn("failed to stop HTTP server: error={}", e.toString());
         }
         listeners.close();
         virtualThreads.shutdownNow();
     }
 
-    /** The texts for requests that reach no route: not HTTP, or a head that is too large. */
+    /**
+     * Writes the response for an error that Jetty handles, such as a malformed request or oversized
+     * headers.
+     */
     private static boolean writeError(Request request, Response response, Callback callback) {
         int status = response.getStatus();
         if (status == HttpStatus.HTTP_VERSION_NOT_SUPPORTED_505
                 || status == HttpStatus.NOT_IMPLEMENTED_501) {
-            // The caller's mistake, not ours.
+            // Report a client error instead of a server error.
             status = HttpStatus.BAD_REQUEST_400;
             response.setStatus(status);
         }

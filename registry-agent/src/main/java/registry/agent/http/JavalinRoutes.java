@@ -28,20 +28,24 @@ import registry.rpc.ApiResponse;
 import registry.rpc.Header;
 
 /**
- * The Javalin application with all routes that have no reason against it. It calls their handlers
- * and writes their answers.
+ * The Javalin application that calls the handlers of {@linkplain Route#isOrdinary ordinary} routes
+ * and writes their responses.
  *
- * <p>Javalin and the servlet layer start with the first such request: an agent starts sooner
- * without them, and many never need them.
+ * <p>Javalin and the servlet layer are started lazily on the first such request. This shortens
+ * startup, and many agents never need them.
  */
 final class JavalinRoutes extends ContainerLifeCycle {
     private static final String CALL = "registry.call";
 
-    /** What {@link #CALL} holds: the route's handler, and the response below the servlet layer. */
+    /**
+     * The value of the {@link #CALL_ATTRIBUTE}: the route's handler and the underlying Jetty
+     * response.
+     */
     private record Call(Supplier<ApiResponse> handler, Sent response) {}
 
     /**
-     * Ends the connection where Javalin would end an answer that was cut off as if it were whole.
+     * A response whose writes fail once it has been aborted. Javalin would otherwise complete a
+     * truncated response normally.
      */
     private static final class Sent extends Response.Wrapper {
         private volatile @Nullable Exception cut;
@@ -73,9 +77,9 @@ final class JavalinRoutes extends ContainerLifeCycle {
     }
 
     /**
-     * Answers a request. Blocks.
+     * Handles a request and blocks until the response is written.
      *
-     * @param call of the route's handler
+     * @param call invokes the route's handler
      */
     void serve(
             Request request,
@@ -86,7 +90,8 @@ final class JavalinRoutes extends ContainerLifeCycle {
             throws Exception {
         var sent = new Sent(request, response);
         request.setAttribute(CALL, new Call(call, sent));
-        // The table has found the route by the rules of Go, which Javalin does not have.
+        // Give Javalin the route's own path, because the request was matched by Go's routing
+        // rules, which Javalin does not implement.
         HttpURI path = HttpURI.from(route.path());
         context().handle(Request.serveAs(request, path), sent, callback);
     }
@@ -136,7 +141,8 @@ final class JavalinRoutes extends ContainerLifeCycle {
         response.setStatus(answer.status());
         response.setContentType(answer.contentType());
         if (answer.contentType() != null) {
-            // As it is written, and as Consul writes it: the servlet layer leaves out a space.
+            // Set the header directly to match Consul exactly. The servlet layer would remove a
+            // space from it.
             call(context)
                     .response()
                     .getHeaders()
@@ -152,7 +158,10 @@ final class JavalinRoutes extends ContainerLifeCycle {
         }
     }
 
-    /** An answer that could not be written to its end. */
+    /**
+     * Handles a failure while writing a response: aborts it if it is committed, and otherwise sends
+     * an error.
+     */
     private static void fail(Exception cause, Context context) {
         try {
             if (context.res().isCommitted()) {
@@ -161,7 +170,7 @@ final class JavalinRoutes extends ContainerLifeCycle {
                 write(context, ApiResponse.of(Exchange.refusal(cause)));
             }
         } catch (IOException e) {
-            // The client has gone.
+            // The client has disconnected.
         }
     }
 }

@@ -16,26 +16,31 @@ import registry.common.limit.ConnectionLimiter;
 import registry.rpc.ApiResponse;
 
 /**
- * Counts the connections of each client; those above {@code limits.http_max_conns_per_client} are
- * refused. When all clients together have as many as there may be, who has the most loses the one
- * without a request for the longest time.
+ * The middleware that enforces {@code limits.http_max_conns_per_client}. Requests on excess
+ * connections get status 429. When the limit for all clients is reached, the least recently used
+ * connection of the client with the most connections is closed.
  */
 final class PerClientConnectionLimiter implements Connection.Listener {
-    /** How long a refused connection may wait for the request that is to be refused. */
+    /** How long an excess connection stays open to receive a request and the 429 response. */
     private static final long REFUSED_IDLE_MILLIS = 2_000;
 
     private final int limit;
     private final ConnectionLimiter<Connection> open;
     private final ConcurrentHashMap<InetAddress, Integer> counts = new ConcurrentHashMap<>();
 
-    /** The peer's address is stored, because a closed connection no longer has it. */
+    /**
+     * The client address of each connection. It is stored because a closed connection no longer
+     * reports it.
+     */
     private final ConcurrentHashMap<Connection, InetAddress> counted = new ConcurrentHashMap<>();
 
     private final Set<Connection> refused = ConcurrentHashMap.newKeySet();
 
     /**
-     * @param limit for each client, 0 for none
-     * @param most of all clients
+     * Creates a limiter.
+     *
+     * @param limit the maximum number of connections per client, or 0 for no limit
+     * @param maxTotal the maximum number of connections from all clients
      */
     PerClientConnectionLimiter(int limit, int most) {
         this.limit = limit;
@@ -47,7 +52,7 @@ final class PerClientConnectionLimiter implements Connection.Listener {
     @Override
     public void onOpened(Connection connection) {
         InetAddress client = addressOf(connection.getEndPoint().getRemoteSocketAddress());
-        // With TLS there are two for one of the client's, of which the inner one is counted.
+        // With TLS, Jetty creates two connection objects per socket. Count only the inner one.
         if (client == null || connection instanceof SslConnection) {
             return;
         }
@@ -70,7 +75,10 @@ final class PerClientConnectionLimiter implements Connection.Listener {
         }
     }
 
-    /** The answer to a request that is one too many, or whose connection is; null for others. */
+    /**
+     * Returns a 429 response if the request or its connection exceeds the limit, and otherwise
+     * null.
+     */
     @Nullable ApiResponse refusal(Request request) {
         ConnectionMetaData metaData = request.getConnectionMetaData();
         Connection connection = metaData.getConnection();
@@ -94,14 +102,14 @@ final class PerClientConnectionLimiter implements Connection.Listener {
     }
 
     /**
-     * Requests of HTTP/2 share a connection, and each takes as much as a connection of HTTP/1.1, so
-     * it counts as one.
+     * Counts an HTTP/2 request as a connection, because each stream uses as many resources as an
+     * HTTP/1.1 connection.
      *
-     * @return whether it is one too many
+     * @return whether the request exceeds the limit
      */
     private boolean addRequest(Request request, InetAddress client) {
         Request.addCompletionListener(request, failure -> release(client));
-        // The connection itself is counted, too.
+        // Allow one extra for the HTTP/2 connection itself.
         return counts.merge(client, 1, Integer::sum) > limit + 1 && limit > 0;
     }
 
@@ -109,7 +117,7 @@ final class PerClientConnectionLimiter implements Connection.Listener {
         counts.computeIfPresent(client, (address, count) -> count == 1 ? null : count - 1);
     }
 
-    /** Null for a client without one, as on a UNIX socket. */
+    /** Returns the client's IP address, or null if it has none, as on a Unix socket. */
     static @Nullable InetAddress addressOf(@Nullable SocketAddress client) {
         return client instanceof InetSocketAddress peer ? peer.getAddress() : null;
     }

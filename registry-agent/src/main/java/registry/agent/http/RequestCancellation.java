@@ -3,7 +3,10 @@ package registry.agent.http;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import org.jspecify.annotations.Nullable;
 
-/** What a thread does for a client, and ends when the client has gone. */
+/**
+ * A handle that interrupts a request's thread when the client disconnects or the agent shuts down.
+ * Thread-safe.
+ */
 final class RequestCancellation {
 
     @GuardedBy("this")
@@ -12,7 +15,10 @@ final class RequestCancellation {
     @GuardedBy("this")
     private @Nullable Thread thread;
 
-    /** From now on this thread is interrupted when the client has gone. */
+    /**
+     * Makes the current thread the target of cancellation. Interrupts it immediately if the request
+     * is already canceled.
+     */
     synchronized void begin() {
         thread = Thread.currentThread();
         if (isOver) {
@@ -20,13 +26,16 @@ final class RequestCancellation {
         }
     }
 
-    /** What follows is not interrupted. */
+    /** Ends the cancelable section and clears the current thread's interrupt status. */
     synchronized void end() {
         thread = null;
         Thread.interrupted();
     }
 
-    /** The client has gone, or will at least send nothing more, or the agent stops. */
+    /**
+     * Cancels the request, because the client has closed or half-closed the connection or the agent
+     * is shutting down.
+     */
     synchronized void interrupt() {
         isOver = true;
         if (thread != null) {

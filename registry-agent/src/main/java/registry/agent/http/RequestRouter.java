@@ -20,21 +20,27 @@ import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 
 /**
- * Finds the route of a request by its head, or refuses it: paths, redirects, methods, and the
- * access rules of the configuration. Source: Consul 1.9.8.
+ * The routing middleware, which matches a request to a route before its body is read. It redirects
+ * or rejects invalid paths and methods as Consul 1.9.8 does, and enforces the {@link
+ * HttpAccessRules}.
  */
 final class RequestRouter {
     private static final ApiResponse BANNER = ApiResponse.text(200, "Consul Agent");
     private static final ApiResponse UNKNOWN = ApiResponse.empty(404);
     private static final ApiResponse NO_PAGE =
-            ApiResponse.text(404, "The web page is off, see ui_config { enabled = true }");
+            ApiResponse.text(
+                    404, "The web UI is disabled; to enable it, set ui_config { enabled = true }");
     private static final ApiResponse UNPRINTABLE = ApiResponse.empty(400);
 
-    /** Clients follow a redirect without the body, and would store an empty value elsewhere. */
+    /**
+     * The response to a KV write with a non-canonical path. It is not redirected, because clients
+     * follow a redirect without the body and would store an empty value under another key.
+     */
     private static final ApiResponse NOT_CLEAN =
             ApiResponse.text(
                     400,
-                    "The key has an empty part, \".\" or \"..\": to write it, send the header X-Registry-Path: exact");
+                    "The key contains an empty, \".\" or \"..\" segment; to write it "
+                            + "anyway, send the header X-Registry-Path: exact");
 
     private static final ApiResponse NOT_A_PATH = ApiResponse.text(400, "Bad path encoding");
 
@@ -53,10 +59,10 @@ final class RequestRouter {
     }
 
     /**
-     * The head of a request.
+     * The request line, headers and client address of a request.
      *
-     * @param path as sent, null for a target that is no path
-     * @param query as sent, null when there is none
+     * @param path the raw path, or null if the request target is not a path
+     * @param query the raw query string, or null if there is none
      */
     private record Head(
             String method,
@@ -100,7 +106,7 @@ final class RequestRouter {
         if (hostFault == null) {
             return route(head, path);
         }
-        // A page that rebinds its name does not know a token, so a valid token exempts the request.
+        // A DNS rebinding attacker does not know a token, so a valid token exempts the request.
         var rejected = new Refused(ApiResponse.text(403, hostFault));
         String secret = tokens.isOn() ? sentToken(head) : "";
         return secret.isEmpty()
@@ -114,7 +120,10 @@ final class RequestRouter {
                 });
     }
 
-    /** Returns the secret that a request carries, or an empty string if its query is malformed. */
+    /**
+     * Returns the ACL token of a request, or an empty string if it has none or its query is
+     * malformed.
+     */
     private static String sentToken(Head head) {
         try {
             QueryString query = QueryString.parse(head.query);
@@ -126,8 +135,7 @@ final class RequestRouter {
 
     private RouteMatch route(Head head, String path) {
         if (head.isWrite() && guards.isCrossSite(head.headers)) {
-            return new Refused(
-                    ApiResponse.text(403, "A page of another site may not change anything"));
+            return new Refused(ApiResponse.text(403, "Cross-site write requests are not allowed"));
         }
         RouteTable.Resource resource = routes.find(path);
         if (resource == null) {
@@ -140,8 +148,8 @@ final class RequestRouter {
     }
 
     /**
-     * Whether the path ends with the id of a service or a check. An id may hold anything, also what
-     * is redirected or refused elsewhere; otherwise it could not be deregistered.
+     * Returns whether the path may end with a service or check ID. Such paths are not cleaned or
+     * filtered, because an ID can contain any character and must remain possible to deregister.
      */
     private static boolean namesRegistration(String path) {
         return path.startsWith("/v1/agent/service/") || path.startsWith("/v1/agent/check/");
@@ -193,7 +201,10 @@ final class RequestRouter {
                 : new Refused(ApiResponse.text(400, "Bad request: Invalid " + tenancy));
     }
 
-    /** Why another namespace, partition or cluster can't be asked; null when none is meant. */
+    /**
+     * Returns an error if the request names a non-default namespace or partition or a peer cluster,
+     * and otherwise null.
+     */
     private static @Nullable String tenancyFault(ApiRequest request, boolean namespaced) {
         QueryString query = request.query();
         String namespace = request.header("X-Consul-Namespace");
@@ -208,7 +219,9 @@ final class RequestRouter {
         }
         for (String name : OTHER_CLUSTERS) {
             if (!query.first(name).isEmpty()) {
-                return "query parameter: \"" + name + "\" - there are no other clusters";
+                return "query parameter: \""
+                        + name
+                        + "\" - cluster peering and sameness groups are not supported";
             }
         }
         return null;

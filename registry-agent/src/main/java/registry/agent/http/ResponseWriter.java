@@ -15,14 +15,20 @@ import registry.rpc.ApiResponse;
 import registry.rpc.Header;
 import registry.rpc.acl.DefaultPolicy;
 
-/** Turns answers into what goes over the wire. */
+/**
+ * The middleware that writes an {@link ApiResponse} to Jetty, with the common headers and optional
+ * compression.
+ */
 final class ResponseWriter {
-    /** Longer bodies are sent in chunks, as Go's server does; shorter ones with their length. */
+    /**
+     * The largest body that is sent with {@code Content-Length}. Larger bodies are chunked, as in
+     * Go's server.
+     */
     private static final int MAX_COUNTED = 2048;
 
     private final Gzip gzip = new Gzip();
 
-    /** The lines of all answers. Source: Consul 1.9.8 */
+    /** The headers of every response, as in Consul 1.9.8. */
     private final HttpFields common;
 
     ResponseWriter(AgentConfig config) {
@@ -41,14 +47,16 @@ final class ResponseWriter {
         common = fields.asImmutable();
     }
 
-    /** An answer that is in memory, compressed if its client takes that. */
+    /**
+     * Returns an in-memory response, compressed if it is large enough and the client accepts gzip.
+     */
     ApiResponse packed(Request request, ApiResponse answer) {
         return answer.body().length >= Gzip.MIN_BYTES && Gzip.isAccepted(request, answer)
                 ? answer.withBody(gzip.zip(answer.body())).with("Content-Encoding", "gzip")
                 : answer;
     }
 
-    /** Sends an answer; never blocks. */
+    /** Sends an in-memory response without blocking. */
     void send(Request request, Response response, Callback callback, ApiResponse answer) {
         ApiResponse packed = packed(request, answer);
         head(response, packed);
@@ -61,21 +69,23 @@ final class ResponseWriter {
         response.write(true, ByteBuffer.wrap(body), callback);
     }
 
-    /** Sends the head of an answer whose body follows. */
+    /** Sets the status and headers of a streamed response and returns the stream for its body. */
     OutputStream stream(Response response, ApiResponse head) {
         head(response, head);
-        // Jetty would end it with the connection if the client wants that closed, and then nobody
-        // could tell an answer that is cut off.
+        // Force chunked encoding. With "Connection: close", Jetty would delimit the body by
+        // closing the connection, and the client could not detect truncation.
         response.getHeaders().put(HttpHeader.TRANSFER_ENCODING, "chunked");
         return Content.Sink.asOutputStream(response);
     }
 
-    /** Sets the lines that all answers have. */
+    /** Adds the headers that every response has. */
     void begin(Response response) {
         response.getHeaders().add(common);
     }
 
-    /** Sets the status and the headers, except those that describe the form of the body. */
+    /**
+     * Sets the status and the headers, except {@code Content-Length} and {@code Transfer-Encoding}.
+     */
     private void head(Response response, ApiResponse answer) {
         response.setStatus(answer.status());
         begin(response);

@@ -14,7 +14,7 @@ import registry.api.json.GoDuration;
 import registry.rpc.ApiResponse;
 
 /**
- * The first handler of every request. It rejects the request based on its headers, or starts an
+ * The entry point of the middleware chain. It rejects a request based on its headers, or starts an
  * {@link Exchange}. It runs on a selector thread that serves many connections, so it must not
  * block.
  */
@@ -35,11 +35,15 @@ final class RootHandler extends Handler.Abstract {
         this.services = services;
     }
 
-    /** Who asks for what: the first question when data changes without a known reason. */
+    /**
+     * Writes an access log entry at DEBUG level when the request completes, which helps to trace
+     * unexpected changes to a client.
+     */
     private static void log(Request request, Routed routed) {
         if (LOG.isDebugEnabled()) {
             String query = routed.request().query().without("token").encoded();
-            // Old clients put the secret of a token into the path.
+            // Log only the route for ACL requests, because legacy clients put the token secret in
+            // the path.
             boolean isAcl = routed.request().path().startsWith("/v1/acl/");
             Request.addCompletionListener(
                     request,

@@ -6,17 +6,20 @@ import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.Route;
 import registry.rpc.ApiResponse;
 
-/** What the head of a request leads to. */
+/** The result of routing a request. */
 sealed interface RouteMatch {
-    /** It is answered without reading its body. */
+    /** A response that is sent without calling a handler, such as an error or a redirect. */
     record Refused(ApiResponse answer) implements RouteMatch {}
 
-    /** The outcome depends on a lookup that may block, such as that of the request's token. */
+    /** A result that depends on a blocking lookup, such as resolving the request's token. */
     record Deferred(Supplier<RouteMatch> lookup) implements RouteMatch {}
 
-    /** It belongs to a route; its body is still to be read. */
+    /** A request that matched a route. Its body has not been read yet. */
     record Routed(Route route, ApiRequest request) implements RouteMatch {
-        /** What a budget knows the client by: its address, if it has one. */
+        /**
+         * Returns the key for per-client quotas: the IP address, or an empty string if there is
+         * none.
+         */
         Object client() {
             return Objects.requireNonNullElse(request.client(), "");
         }

@@ -1,4 +1,7 @@
-/** The HTTP API: one table of routes, served by Jetty and Javalin. */
+/**
+ * The HTTP API server and its middleware, built on Jetty and Javalin. See {@link
+ * registry.agent.http.HttpApi} for the request pipeline.
+ */
 @NullMarked
 package registry.agent.http;
 

@@ -7,9 +7,9 @@ import registry.agent.gossip.Membership;
 import registry.api.Member;
 
 /**
- * Members of the cluster, and the positions of this server's log.
+ * Gauges for the number of cluster members and, on a server, the Raft indexes and leadership.
  *
- * @param stats the sections of {@code registry info}
+ * @param stats supplies the sections of {@code registry info}
  */
 public record ClusterGauges(
         Membership membership,

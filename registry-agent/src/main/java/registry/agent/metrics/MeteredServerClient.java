@@ -6,18 +6,20 @@ import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
-/** Counts what an agent asks of the servers, and measures what it writes. */
+/** A {@link ServerClient} decorator that counts requests and measures the latency of writes. */
 public final class MeteredServerClient implements ServerClient.Forwarding {
     private final ServerClient serverClient;
     private final Metrics metrics;
     private final Series queries;
 
-    /** Null on a server. */
+    /** The {@code client.rpc} counter, or null on a server. */
     private final @Nullable Series calls;
 
     /**
-     * @param remote whether this is a client agent, whose requests all go to other processes; they
-     *     are counted, and those that fail
+     * Creates the decorator.
+     *
+     * @param remote whether this is a client agent, which also reports {@code client.rpc} and
+     *     {@code client.rpc.failed}
      */
     public MeteredServerClient(ServerClient serverClient, Metrics metrics, boolean remote) {
         this.serverClient = serverClient;
@@ -65,7 +67,7 @@ public final class MeteredServerClient implements ServerClient.Forwarding {
         try {
             return serverClient.call(request);
         } catch (ApiException e) {
-            // What the client has caused is an answer too.
+            // Client errors (4xx) do not count as failed RPCs.
             if (e.kind().httpStatus() >= 500) {
                 metrics.counter("client.rpc.failed").count();
             }

@@ -15,14 +15,16 @@ import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig.Telemetry;
 
 /**
- * All metrics of an agent, by name. There is no thread: a series starts its next interval with the
- * first value after it, and gauges are read for each request. Safe for any thread. Source:
- * developer.hashicorp.com/consul/docs/agent/telemetry
+ * The registry of an agent's metrics, named as in Consul
+ * (developer.hashicorp.com/consul/docs/agent/telemetry).
+ *
+ * <p>There is no background thread: a series rolls over to a new interval when it receives a value,
+ * and gauges are read on demand. This class is thread-safe.
  */
 public final class Metrics {
     private static final Logger LOG = LoggerFactory.getLogger(Metrics.class);
 
-    /** As long as Consul's. */
+    /** The length of a reporting interval, as in Consul. */
     static final long INTERVAL_MILLIS = 10_000;
 
     private static final DateTimeFormatter TIME =
@@ -31,9 +33,9 @@ public final class Metrics {
     private static final double INTERVAL_SECONDS = INTERVAL_MILLIS / 1000.0;
 
     /**
-     * What a value is of.
+     * The identity of a series.
      *
-     * @param labels name, value, name, value, …
+     * @param labels alternating label names and values
      */
     record Name(String text, List<String> labels) implements Comparable<Name> {
         @Override
@@ -59,7 +61,7 @@ public final class Metrics {
         }
     }
 
-    /** What came in an interval: of a counter, or of values that were measured. */
+    /** The statistics of a counter or a sample for one interval. */
     public record Interval(
             String name,
             int count,
@@ -76,7 +78,7 @@ public final class Metrics {
         }
     }
 
-    /** The body of {@code /v1/agent/metrics}; {@code points} is always empty. */
+    /** The response body of {@code /v1/agent/metrics}. {@code points} is always empty. */
     public record Finished(
             String timestamp,
             List<Gauge> gauges,
@@ -103,7 +105,9 @@ public final class Metrics {
     private final List<Gauges> gauges;
 
     /**
-     * @param gauges in the order in which they are shown
+     * Creates an empty registry.
+     *
+     * @param gauges the gauge sources, in output order
      */
     public Metrics(Telemetry telemetry, List<Gauges> gauges) {
         this(telemetry, gauges, System::currentTimeMillis);
@@ -117,23 +121,27 @@ public final class Metrics {
     }
 
     /**
-     * @param name without the prefix: {@code rpc.query}
+     * Returns a counter, creating it if necessary.
+     *
+     * @param name the name without the prefix, such as {@code rpc.query}
      */
     public Series counter(String name, String... labels) {
         return counters.computeIfAbsent(name(name, labels), absent -> series(false));
     }
 
     /**
-     * @param name without the prefix: {@code kvs.apply}
+     * Returns a series of measurements, creating it if necessary.
+     *
+     * @param name the name without the prefix, such as {@code kvs.apply}
      */
     public Series sample(String name, String... labels) {
         return samples.computeIfAbsent(name(name, labels), absent -> series(true));
     }
 
     /**
-     * How long requests of one route take, under the names that Consul's dashboards ask for.
+     * Returns the latency series of an HTTP route, under the names that Consul dashboards use.
      *
-     * @param path as in the table of routes; with a slash at its end for all below it
+     * @param path the route's path; a trailing slash denotes a prefix route
      */
     public Series requests(String method, String path) {
         String label = path.substring(1).replace('/', '_');
@@ -146,7 +154,7 @@ public final class Metrics {
     }
 
     private Series series(boolean quantiles) {
-        // Statsd takes single values, too.
+        // Statsd also needs the individual values.
         return new Series(clock, quantiles && (isForPrometheus() || telemetry.targets().any()));
     }
 
@@ -162,7 +170,9 @@ public final class Metrics {
         return telemetry.prometheusRetention().isPositive();
     }
 
-    /** The last finished interval; the present one while there is no other. */
+    /**
+     * Returns the metrics of the last completed interval, or of the current one just after startup.
+     */
     public Finished finished() {
         long present = clock.millis() / INTERVAL_MILLIS;
         long shown = present == firstInterval ? present : present - 1;
@@ -183,14 +193,13 @@ public final class Metrics {
     }
 
     /**
-     * A value as statsd takes it.
+     * A value to send to statsd.
      *
-     * @param type {@code g}, {@code c} or {@code ms}; the latter with the part of all values that
-     *     is sent, if not all are
+     * @param type {@code g}, {@code c} or {@code ms}. A sampled timer has its sample rate appended.
      */
     record Value(String name, SortedMap<String, String> labels, double value, String type) {}
 
-    /** All that came in the last finished interval, and the gauges of this moment. */
+    /** Returns the counters and samples of the last completed interval, and the current gauges. */
     List<Value> values() {
         long shown = clock.millis() / INTERVAL_MILLIS - 1;
         var values = new ArrayList<Value>();
@@ -209,7 +218,7 @@ public final class Metrics {
         return values;
     }
 
-    /** With the values of the labels, for systems that have none. */
+    /** Appends the label values to the name, for sinks that do not support labels. */
     static String flat(String name, SortedMap<String, String> labels) {
         return labels.isEmpty() ? name : name + "." + String.join(".", labels.values());
     }

@@ -14,8 +14,8 @@ import java.util.stream.Stream;
 import registry.common.os.HeapMonitor;
 
 /**
- * Metrics of the process: with Consul's names where the JVM has the same value, else below {@code
- * jvm}.
+ * Process metrics. They use Consul's names where the JVM has an equivalent value, and the prefix
+ * {@code jvm} otherwise.
  */
 public final class ProcessMetrics implements Metrics.Gauges {
     private static final SortedMap<String, String> NO_LABELS = Collections.emptySortedMap();
@@ -40,9 +40,10 @@ public final class ProcessMetrics implements Metrics.Gauges {
     }
 
     /**
-     * Writes the metrics that Prometheus' client libraries have of every process, and threads by
-     * the name that Go has; dashboards and alerts for Consul use them. There are none where the
-     * system has no {@code /proc}. Source: prometheus.io/docs/instrumenting/writing_clientlibs
+     * Writes the standard Prometheus process metrics
+     * (prometheus.io/docs/instrumenting/writing_clientlibs), and the thread count as {@code
+     * go_goroutines}. Dashboards and alerts for Consul use them. The file descriptor and memory
+     * metrics are omitted on systems without {@code /proc}.
      */
     static void writeTo(PrometheusFormatter text) {
         int threads = ManagementFactory.getThreadMXBean().getThreadCount();

@@ -6,8 +6,7 @@ import java.util.Set;
 import java.util.SortedMap;
 
 /**
- * Writes series in Prometheus' text format. Source:
- * prometheus.io/docs/instrumenting/exposition_formats
+ * A formatter for the Prometheus text format (prometheus.io/docs/instrumenting/exposition_formats).
  */
 final class PrometheusFormatter {
     private static final double[] QUANTILES = {0.5, 0.9, 0.99};
@@ -33,7 +32,10 @@ final class PrometheusFormatter {
         line(plain + "_count", labels, "", series.totalCount());
     }
 
-    /** Help and type stand once before all series of a name, which come one after another. */
+    /**
+     * Writes the HELP and TYPE lines on the first use of a name, and returns the sanitized name.
+     * All series with the same name must be written consecutively.
+     */
     private String head(String name, String type) {
         String plain = plain(name);
         if (headed.add(plain)) {
@@ -66,7 +68,7 @@ final class PrometheusFormatter {
                 : Double.toString(value);
     }
 
-    /** What a name may not have becomes an underscore. */
+    /** Replaces characters that Prometheus does not allow in names with underscores. */
     private static String plain(String name) {
         String plain = name.replaceAll("[^a-zA-Z0-9_:]", "_");
         return Character.isDigit(plain.isEmpty() ? '_' : plain.charAt(0)) ? "_" + plain : plain;

@@ -2,7 +2,7 @@ package registry.agent.metrics;
 
 import registry.server.raft.RaftListener;
 
-/** What Raft does on this server, under Consul's names. */
+/** A listener that records Raft events under Consul's metric names. */
 public final class RaftMetrics implements RaftListener {
     private final Series applied;
     private final Series commitTime;

@@ -12,7 +12,10 @@ import registry.server.health.UiEndpoint;
 import registry.server.health.summary.HealthSummaryEndpoint;
 import registry.server.operator.OperatorEndpoint;
 
-/** How many rows this server's state has, and on the leader how the servers are. */
+/**
+ * Gauges for the size of this server's state store and, on the leader, for Autopilot and service
+ * health.
+ */
 public record StateGauges(ServerClient server, String datacenter) implements Metrics.Gauges {
     private static final ServerRequest COUNTS =
             ServerRequest.of(UiEndpoint.COUNTS).with(Consistency.STALE);
@@ -22,7 +25,9 @@ public record StateGauges(ServerClient server, String datacenter) implements Met
 
     private static final ServerRequest SUMMARY = ServerRequest.of(HealthSummaryEndpoint.SUMMARY);
 
-    /** Empty until the server has a state. */
+    /**
+     * Reports the available gauges, skipping those whose query fails, for example on a follower.
+     */
     @Override
     public void read(Sink sink) {
         try {
@@ -43,7 +48,7 @@ public record StateGauges(ServerClient server, String datacenter) implements Met
         }
     }
 
-    /** How many services are in which state, and whether all is well. */
+    /** Reports whether the cluster is healthy, and the number of services in each problem state. */
     private void readHealth(Sink sink) throws InterruptedException {
         HealthSummary judgement = Json.read(server.call(SUMMARY).body(), HealthSummary.class);
         sink.put("health.healthy", judgement.state() == HealthSummary.State.HEALTHY ? 1 : 0);

@@ -18,14 +18,14 @@ import registry.agent.config.AgentConfig.Telemetry;
 import registry.common.net.HostPort;
 
 /**
- * Sends what came in each interval to statsd, statsite and DogStatsD, as lines {@code
- * NAME:VALUE|TYPE}. One thread; whoever does not answer loses an interval. Source:
- * github.com/statsd/statsd/blob/master/docs/metric_types.md
+ * A background thread that sends each interval's metrics to statsd, statsite and DogStatsD as
+ * {@code NAME:VALUE|TYPE} lines (github.com/statsd/statsd/blob/master/docs/metric_types.md). Failed
+ * sends are not retried, so the interval is lost.
  */
 public final class StatsdReporter implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(StatsdReporter.class);
 
-    /** What fits into a packet of Ethernet. */
+    /** The UDP payload size that fits into one Ethernet frame. */
     private static final int MAX_PACKET = 1_400;
 
     private static final int CONNECT_MILLIS = 5_000;
@@ -36,7 +36,7 @@ public final class StatsdReporter implements AutoCloseable {
     private final Thread thread;
     private boolean failing;
 
-    /** Begins when the present interval is over. */
+    /** Starts the reporter. The first report is sent at the end of the current interval. */
     public StatsdReporter(Metrics metrics, Telemetry telemetry) {
         this.metrics = metrics;
         this.to = telemetry.targets();
@@ -55,13 +55,15 @@ public final class StatsdReporter implements AutoCloseable {
                     failing = false;
                 } catch (IOException | RuntimeException e) {
                     if (!failing) {
-                        LOG.warn("metrics not sent, trying on: {}", e.toString());
+                        LOG.warn(
+                                "failed to send metrics, will try again at the next interval: error=\"{}\"",
+                                e.toString());
                     }
                     failing = true;
                 }
             }
         } catch (InterruptedException e) {
-            // Closed.
+            // close() interrupts this thread to stop it.
         }
     }
 
@@ -85,7 +87,7 @@ public final class StatsdReporter implements AutoCloseable {
     }
 
     private static void sendPackets(HostPort to, List<String> lines) throws IOException {
-        // Looked up each time: the name may have moved.
+        // Resolve the name each time, because its address may have changed.
         InetAddress address = InetAddress.getByName(to.host());
         try (var socket = new DatagramSocket()) {
             var packet = new StringBuilder();
@@ -101,7 +103,7 @@ public final class StatsdReporter implements AutoCloseable {
         }
     }
 
-    /** The values of labels become parts of the name. */
+    /** Formats a statsd line, with the label values appended to the name. */
     private static String line(Metrics.Value value) {
         return line(Metrics.flat(value.name(), value.labels()), value);
     }
@@ -111,7 +113,10 @@ public final class StatsdReporter implements AutoCloseable {
         return String.format(Locale.ROOT, "%s:%f|%s\n", plain, value.value(), value.type());
     }
 
-    /** Labels become tags. DogStatsD adds the host by itself. */
+    /**
+     * Formats a DogStatsD line, with the labels as tags. The host name is removed because DogStatsD
+     * adds it.
+     */
     private String taggedLine(Metrics.Value value) {
         var tags = new ArrayList<>(to.tags());
         value.labels().forEach((name, text) -> tags.add(name + ":" + text));

@@ -1,4 +1,4 @@
-/** The agent's metrics, in JSON as Consul's and in Prometheus' format. */
+/** The agent's metrics and their export as Consul-compatible JSON, to Prometheus and to statsd. */
 @NullMarked
 package registry.agent.metrics;
 

@@ -29,11 +29,11 @@ import registry.rpc.transport.Transport;
 import registry.rpc.transport.TransportTls;
 
 /**
- * Binds a client agent to one cluster. The transport uses the cluster's ID in every handshake, so
- * requests reach only servers of that cluster.
+ * The binding of a client agent to one cluster. The transport sends the cluster ID in every
+ * handshake, so requests reach only servers of that cluster.
  *
- * <p>While gossip shows only the agent's own cluster, this class is idle. Otherwise its thread
- * requests the identity of each server and lets {@link ClusterSelector} decide.
+ * <p>While gossip shows only the agent's own cluster, this class is idle. Otherwise a background
+ * thread polls each server for its identity and passes the results to {@link ClusterSelector}.
  */
 public final class ClusterBinding implements AutoCloseable {
     /** The file with the cluster ID, relative to the data directory. */
@@ -51,7 +51,10 @@ public final class ClusterBinding implements AutoCloseable {
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final Thread thread = Thread.ofVirtual().name("cluster-binding").unstarted(this::run);
 
-    /** Writes the file in order, on a thread that may wait for a hung disk. */
+    /**
+     * The executor that writes the file in submission order, so that a hung disk does not block the
+     * binding thread.
+     */
     private final ExecutorService fileWriter =
             new ThreadPoolExecutor(
                     0,
@@ -76,10 +79,10 @@ public final class ClusterBinding implements AutoCloseable {
     private Stored stored;
 
     /**
-     * Reads the stored cluster ID and starts to follow gossip.
+     * Reads the stored cluster ID and starts watching gossip.
      *
      * @param file where the cluster ID is stored; null to keep it in memory
-     * @param tls null for connections without TLS
+     * @param tls the TLS settings, or null to disable TLS
      */
     public ClusterBinding(
             @Nullable Path file,
@@ -126,9 +129,9 @@ public final class ClusterBinding implements AutoCloseable {
     }
 
     /**
-     * Returns the RPC addresses at which the cluster's servers may be: those that gossip proposes,
-     * and the known voters, which forged gossip cannot hide. An agent that is not in a gossip pool
-     * does not use the voters, because no member would notice its failure.
+     * Returns the candidate RPC addresses of the cluster's servers: those advertised in gossip, and
+     * the known voters, which forged gossip cannot hide. An agent that is not in a gossip pool does
+     * not use the voters, because no member would detect its failure.
      */
     Map<String, MembershipView.State> serverAddresses() {
         Map<String, MembershipView.State> addresses = ServerMonitor.proposedAddresses(members);
@@ -153,7 +156,7 @@ public final class ClusterBinding implements AutoCloseable {
         listener.run();
     }
 
-    /** Returns why the agent does not use the servers that respond, if any do. */
+    /** Returns the reason if servers respond but none of them belongs to this agent's cluster. */
     Optional<String> problem() {
         List<ServerIdentity> responding =
                 monitor.responses().stream().map(ServerMonitor.Response::server).toList();
@@ -190,7 +193,7 @@ public final class ClusterBinding implements AutoCloseable {
             boolean wasSettled = false;
             while (true) {
                 if (wasSettled) {
-                    // The time spent idle does not count as silence of the agent's own servers.
+                    // Idle time does not count toward the timeouts for this cluster's servers.
                     selector.ownServersAreAlive(System.nanoTime());
                 }
                 wasSettled = updateOrLog();
@@ -215,7 +218,7 @@ public final class ClusterBinding implements AutoCloseable {
         }
     }
 
-    /** Returns whether there is nothing to decide until gossip changes. */
+    /** Updates the selection. Returns true if no further polling is needed until gossip changes. */
     private boolean update() {
         List<MembershipView.Peer> all = members.all();
         selector.update(all, members.joinTargets(), monitor.responses(), System.nanoTime());

@@ -20,22 +20,22 @@ import registry.rpc.membership.ServerIdentity;
 import registry.rpc.membership.ServerMonitor.Response;
 
 /**
- * Decides which cluster a client agent belongs to.
+ * The rules that decide which cluster a client agent belongs to.
  *
  * <ol>
- *   <li>An agent without a cluster takes the one at its join addresses, or the only one that is
- *       visible.
- *   <li>An agent follows a cluster that was recovered from its own with {@code peers.json}, once
- *       its own servers have been silent for {@link #SUCCESSOR_TIMEOUT}. It never goes back.
- *   <li>An agent adopts any other cluster only if its own servers have been silent for {@link
- *       #ADOPTION_TIMEOUT}, and a server of that cluster is at one of its join addresses.
+ *   <li>An agent without a cluster selects the one at its join addresses, or the only visible one.
+ *   <li>An agent switches to a successor, a cluster that was recovered from its own with {@code
+ *       peers.json}, once its own servers have not responded for {@link #SUCCESSOR_TIMEOUT}. It
+ *       never switches back.
+ *   <li>An agent adopts any other cluster only if its own servers have not responded for {@link
+ *       #ADOPTION_TIMEOUT} and a server of that cluster is at one of its join addresses.
  *   <li>A cluster whose servers responded at the same time as the agent's own is never adopted. For
  *       a successor, this applies only if its claim is {@linkplain ServerIdentity#disproves
  *       disproved}.
  * </ol>
  *
- * <p>The class has no clock and does no I/O. Times are those of {@link System#nanoTime}. Not
- * thread-safe.
+ * <p>This class does no I/O and does not read the clock. All timestamps are {@link System#nanoTime}
+ * values. It is not thread-safe.
  */
 final class ClusterSelector {
     static final Duration ADOPTION_TIMEOUT = Duration.ofSeconds(15);
@@ -56,7 +56,7 @@ final class ClusterSelector {
 
     private final SequencedSet<String> rejected;
 
-    /** When each of the other clusters that are responding was first seen. */
+    /** The time at which each of the other responding clusters was first seen. */
     private final Map<String, Long> firstSeen = new HashMap<>();
 
     private String clusterId;
@@ -72,7 +72,9 @@ final class ClusterSelector {
         return new Selection(clusterId, List.copyOf(rejected));
     }
 
-    /** Records that the agent's own servers were alive until now, although none was asked. */
+    /**
+     * Treats this cluster's servers as alive until now, for a period in which they were not polled.
+     */
     void ownServersAreAlive(long now) {
         ownSeenAt = now;
     }

@@ -16,11 +16,13 @@ import registry.server.catalog.CatalogEndpoint;
 import registry.server.health.HealthEndpoint;
 
 /**
- * What {@code ?dc=any} asks for the instances of a service: the own datacenter, or else the nearest
- * one with a passing instance. Other reads go to the own one, writes are refused.
+ * A {@link ServerClient} decorator that implements {@code ?dc=any}. A query for the instances of a
+ * service goes to the local datacenter if it has a passing instance, and otherwise fails over to
+ * the nearest datacenter that has one. Other reads go to the local datacenter, and writes are
+ * rejected.
  *
- * <p>The lowest bits of an index say which datacenter it is of, so that another datacenter always
- * means another index.
+ * <p>The low six bits of the returned index identify the datacenter, so that a failover always
+ * changes the index.
  */
 public record FailoverServerClient(ServerClient serverClient) implements ServerClient.Forwarding {
     private static final String NAME = "any";
@@ -33,12 +35,13 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
 
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
-        // One that is really called so comes first.
+        // A real datacenter named "any" takes precedence.
         if (!request.datacenter().equals(NAME) || datacenters().contains(NAME)) {
             return serverClient.call(request);
         }
         if (request.isWrite()) {
-            throw ApiException.badRequest("dc=any is for reads only");
+            throw ApiException.badRequest(
+                    "dc=any is only supported for reads; specify a datacenter for writes");
         }
         ServerRequest wanted = request.in("");
         if (wanted.route() != HealthEndpoint.SERVICE && wanted.route() != CatalogEndpoint.SERVICE) {
@@ -57,7 +60,8 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
         }
         Place place = found.place();
         ApiResponse reply = place.servers().call(wanted.waiting(0, Duration.ZERO));
-        // An empty answer says that there is no instance anywhere, so all must have been asked.
+        // An empty response claims that no datacenter has an instance, so it is valid only if all
+        // of them responded.
         if (found.lost() != null && isEmpty(reply)) {
             throw found.lost();
         }
@@ -65,13 +69,16 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
     }
 
     /**
-     * A datacenter to look in.
+     * A datacenter to query.
      *
-     * @param code the lowest bits of its indexes
+     * @param code the low bits of the indexes returned for this datacenter; 0 for the local one
      */
     private record Place(ServerClient servers, int code) {}
 
-    /** The own one first, then by distance, which the codes do not depend on. */
+    /**
+     * Returns the local datacenter, followed by the others in order of round-trip time. The codes
+     * are assigned by name, so they do not change with that order.
+     */
     private List<Place> places() {
         List<String> names = serverClient.datacenters();
         List<String> sorted = names.stream().sorted().toList();
@@ -91,22 +98,25 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
         var params = new TreeMap<>(wanted.params());
         params.put("passing", List.of(""));
         if (wanted.route() != HealthEndpoint.SERVICE) {
-            // The same fields have other names there.
+            // A filter for the catalog endpoint does not apply to the health endpoint, which uses
+            // different field names.
             params.remove("filter");
         }
         return wanted.derive(HealthEndpoint.SERVICE, wanted.name(), params);
     }
 
     /**
-     * Where to read.
+     * The datacenter selected for a query.
      *
-     * @param elsewhere each waits for a change at a place that comes first, but has no instance
-     * @param lost why another place could not be asked; null when one has a passing instance
+     * @param elsewhere blocking queries that wait for a passing instance in each preferred
+     *     datacenter that currently has none
+     * @param lost the error from a datacenter that could not be queried, or null if all responded
+     *     or a passing instance was found
      */
     private record Found(
             Place place, List<Callable<ApiResponse>> elsewhere, @Nullable ApiException lost) {}
 
-    /** The first place with a passing instance, else the own one. */
+    /** Selects the first datacenter with a passing instance, or the local one if there is none. */
     private Found find(ServerRequest probe, Duration maxWait) throws InterruptedException {
         List<Place> places = places();
         var elsewhere = new ArrayList<Callable<ApiResponse>>();
@@ -128,7 +138,10 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
         return new Found(places.getFirst(), elsewhere, lost == null ? missing(probe) : lost);
     }
 
-    /** Why there may be other places. The servers know none called any, unless it is missing. */
+    /**
+     * Returns an error if some datacenters may not have been discovered yet, and otherwise null. A
+     * query for the nonexistent datacenter "any" fails with {@code UNREACHABLE} only in that case.
+     */
     private @Nullable ApiException missing(ServerRequest probe) throws InterruptedException {
         try {
             serverClient.in(NAME).call(probe);
@@ -138,7 +151,7 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
         }
     }
 
-    /** Returns when one of these reads has ended, and cancels the others. */
+    /** Blocks until one of the reads completes, and cancels the others. */
     private static void awaitAny(List<Callable<ApiResponse>> reads) throws InterruptedException {
         try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
             var ended = new ExecutorCompletionService<ApiResponse>(threads);

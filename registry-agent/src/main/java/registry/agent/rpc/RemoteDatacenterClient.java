@@ -17,34 +17,42 @@ import registry.rpc.membership.MembershipView;
 import registry.rpc.transport.Transport;
 
 /**
- * The servers of another datacenter, as a server of this one uses them: like a client agent, but by
- * the addresses of the configuration. While none answers, requests wait for one; after seven
- * seconds they fail at once, until one answers again.
+ * The RPC client that a server uses for the servers of a remote datacenter. It works like that of a
+ * client agent, but takes the addresses from the configuration instead of gossip.
+ *
+ * <p>While no server responds, requests wait and retry. After seven seconds the datacenter is
+ * considered unreachable, and requests fail fast until a server responds again.
  */
 final class RemoteDatacenterClient extends RpcClient {
     private static final Logger LOG = LoggerFactory.getLogger(RemoteDatacenterClient.class);
     private static final long HOLD_NANOS = TimeUnit.MILLISECONDS.toNanos(HOLD_MILLIS);
 
-    /** Between two status requests while nothing is asked, to keep the line free. */
+    /**
+     * The interval between status requests while idle. It is long in order to minimize WAN traffic.
+     */
     private static final long REST_MILLIS = 30_000;
 
     private final String datacenter;
     private final long began = System.nanoTime();
     private final Transport transport;
 
-    // Used by checkServers only.
+    // These two fields are confined to the thread that calls checkServers().
     private boolean isCompared;
     private boolean wasAway;
 
     private volatile boolean answering;
 
-    /** When a server was last seen to answer, or found not to answer any more. */
+    /**
+     * The last time at which a server was responsive, including the check that first found none.
+     */
     private volatile long answered = System.nanoTime();
 
     /**
-     * @param own the datacenter of this server
-     * @param transport is closed with this object
-     * @param addresses those that are listed and belong to the datacenter
+     * Creates and starts the client.
+     *
+     * @param localDatacenter the datacenter of this server
+     * @param transport the transport, which is closed with this client
+     * @param addresses supplies the configured addresses that belong to the remote datacenter
      */
     RemoteDatacenterClient(
             String own,
@@ -74,14 +82,21 @@ final class RemoteDatacenterClient extends RpcClient {
         boolean isAnswering = checkAnswers();
         if (wasAway != isAway()) {
             wasAway = !wasAway;
-            LOG.warn("datacenter {} {}", datacenter, wasAway ? "can't be reached" : "is back");
+            if (wasAway) {
+                LOG.warn("remote datacenter is unreachable: datacenter={}", datacenter);
+            } else {
+                LOG.info("remote datacenter is reachable again: datacenter={}", datacenter);
+            }
         }
         if (isAnswering && !isCompared && System.nanoTime() - began > WanDirectory.FOUND_NANOS) {
             isCompared = true;
-            // Files for Consul often list one server, which finds the others by gossip.
+            // Consul configurations often list only one server, because Consul discovers the
+            // others through WAN gossip.
             if (servers().size() < peers().size()) {
                 LOG.warn(
-                        "retry_join_wan lists {} of {} servers of datacenter {}, which can't be asked while these are down",
+                        "retry_join_wan does not list all servers of a datacenter, which is "
+                                + "unreachable if the listed ones fail: listed={} servers={} "
+                                + "datacenter={}",
                         servers().size(),
                         peers().size(),
                         datacenter);
@@ -99,7 +114,10 @@ final class RemoteDatacenterClient extends RpcClient {
         return now;
     }
 
-    /** Not a server that is connected and silent: the line may be cut. */
+    /**
+     * Selects a server only if one is responsive. An open connection is not enough, because the WAN
+     * link may be down.
+     */
     @Override
     protected @Nullable RpcTarget pick(boolean stale, @Nullable RpcTarget failed) {
         return checkAnswers() ? super.pick(stale, failed) : null;
@@ -125,8 +143,9 @@ final class RemoteDatacenterClient extends RpcClient {
     }
 
     /**
-     * The servers as gossip members, by the addresses at which this one reaches them. They are
-     * asked for their state again, which is up to 30 s old; the next answer has it.
+     * Returns the remote servers as WAN members, with the addresses that this server uses for them.
+     * Their state can be up to 30 seconds old, so this method also requests a refresh for the next
+     * call.
      */
     List<Member> members() {
         checkSoon();

@@ -32,30 +32,38 @@ import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
 
 /**
- * The servers as a client agent uses them. Gossip has their addresses, and a connection to each
- * shows whether it answers. Gossip's suspicions have no effect: a connection that works is used.
+ * The RPC client that a client agent uses to reach the servers.
  *
- * <p>While a call runs, each server is asked for the leader every half second; else only one, in
- * turn, and those with blocked reads, the less often the more agents there are. Calls go to the
- * leader first, which saves a hop. A server that does not answer is avoided, and its reads are sent
- * to others.
+ * <p>Server addresses come from gossip, and the client keeps a connection to each server. A server
+ * whose connection works is used even if gossip suspects it. Requests other than stale reads go to
+ * the leader if possible, which saves a forwarding hop.
+ *
+ * <p>Status requests detect unresponsive servers and leader changes. While the client is active, it
+ * probes all servers every 500 ms. While it is idle, it probes one server in round-robin order and
+ * those with pending blocking queries, at an interval that grows with the cluster size. An
+ * unresponsive server is avoided, and its pending requests are retried on other servers.
+ *
+ * <p>This class is thread-safe.
  */
 public class RpcClient extends RetryingServerClient {
     private static final Logger log = LoggerFactory.getLogger(RpcClient.class);
     static final long PROBE_MILLIS = 500;
 
-    /** While no call runs, all agents together ask a server so many times a second... */
+    /** The target rate of idle probes, summed over all agents. */
     private static final int RATE = 5;
 
-    /** ... but each at least so often. */
+    /** The upper limit for the idle probe interval in large clusters. */
     private static final long MAX_QUIET_MILLIS = 30_000;
 
     private static final long MAX_PAUSE_MILLIS = 1_000;
 
-    /** The most after which a server that does not answer is asked again. */
+    /** The maximum backoff between probes of an unresponsive server. */
     private static final long MAX_SILENCE_MILLIS = 8_000;
 
-    /** A server that finds no leader for this long may be cut off; another may have one. */
+    /**
+     * How long one server may wait for a leader before another is tried. The server may be
+     * partitioned from the rest of the cluster.
+     */
     private static final int PATIENCE_MILLIS = 2_000;
 
     private final Supplier<Map<String, MembershipView.State>> members;
@@ -69,20 +77,22 @@ public class RpcClient extends RetryingServerClient {
     /** The server for stale reads, and for other requests while the leader is unavailable. */
     private volatile String current = "";
 
-    /** Null if the cluster never changes. */
+    /** The cluster binding, or null if the cluster never changes. */
     private volatile @Nullable ClusterBinding binding;
 
-    /** Which server is asked next while no call runs. */
+    /** The round-robin counter that selects the next server to probe. */
     private int turn;
 
-    /** A server that may be asked, and its last status. */
+    /** A known server and its last reported status. */
     static final class Candidate {
         final String address;
         private final RemoteServer remote;
         private MembershipView.@Nullable State state;
         private volatile boolean silent;
 
-        /** Since when it is asked less and less often, and after which pause next. */
+        /**
+         * The time of the last failed probe. The next probe is sent {@link #backoffMillis} later.
+         */
         private volatile long silentSince;
 
         private volatile long pause;
@@ -106,7 +116,10 @@ public class RpcClient extends RetryingServerClient {
             return status.freshness().compareTo(other.status.freshness()) < 0;
         }
 
-        /** A busy machine only adds to a round trip, so a longer one counts little by little. */
+        /**
+         * Records a round-trip time. Load on either host can only inflate a measurement, so the
+         * estimate drops immediately but grows by at most 25% per sample.
+         */
         void measured(long nanos) {
             long before = roundTripNanos;
             roundTripNanos = before == 0 ? nanos : Math.min(nanos, before + before / 4);
@@ -116,7 +129,7 @@ public class RpcClient extends RetryingServerClient {
     /**
      * Creates a client whose cluster never changes.
      *
-     * @param transport dials the servers; its owner closes it
+     * @param transport the transport for connections to the servers; the caller must close it
      */
     public RpcClient(MembershipView members, Transport transport, String nodeId) {
         this(members, transport, nodeId, null);
@@ -148,13 +161,14 @@ public class RpcClient extends RetryingServerClient {
     }
 
     /**
-     * For subclasses, which call {@link #start} themselves.
+     * Creates a client without starting it. The subclass must start the health checks.
      *
-     * @param members the servers by their RPC addresses
-     * @param joining whether members may be missing
-     * @param agents how many ask these servers
-     * @param protocol made with what it tells when a connection begins or ends
-     * @param to the ID that the servers must have in the handshake; empty for any
+     * @param members supplies the gossip state of each server, by RPC address
+     * @param joining whether the agent is still joining, so that the server list may be incomplete
+     * @param agentCount supplies the number of agents that probe these servers
+     * @param protocol creates the protocol, given a listener for opened and closed connections
+     * @param expectedPeerId the ID that the servers must present in the handshake, or empty to
+     *     accept any
      */
     RpcClient(
             Supplier<Map<String, MembershipView.State>> members,
@@ -171,12 +185,14 @@ public class RpcClient extends RetryingServerClient {
         this.to = to;
     }
 
-    /** All servers that are not known to have left. */
+    /** Returns all servers that are not known to have left. */
     final Collection<Candidate> servers() {
         return known.values();
     }
 
-    /** A connection has begun, so its server may answer again, or has ended. */
+    /**
+     * Resets the probe backoff and requests a health check after a connection has opened or closed.
+     */
     private void moved(PeerConnection connection) {
         known.values().forEach(server -> server.pause = 0);
         checkSoon();
@@ -203,7 +219,10 @@ public class RpcClient extends RetryingServerClient {
                 : PROBE_MILLIS;
     }
 
-    /** Removes servers that have left or moved. One that has only failed may return at any time. */
+    /**
+     * Connects to new servers and removes those that have left or changed address. Failed servers
+     * are kept, because they may return at any time.
+     */
     final synchronized void follow() {
         Map<String, MembershipView.State> servers = members.get();
         known.values()
@@ -238,7 +257,7 @@ public class RpcClient extends RetryingServerClient {
         return selected == null || !selected.clusterId().isEmpty();
     }
 
-    /** A server that is too busy to answer is asked less and less often. */
+    /** Requests the status of a server, with exponential backoff while it does not respond. */
     private void probe(Candidate server) {
         if (System.nanoTime() - server.silentSince < TimeUnit.MILLISECONDS.toNanos(server.pause)) {
             return;
@@ -260,16 +279,22 @@ public class RpcClient extends RetryingServerClient {
                     server.silentSince = System.nanoTime();
                     if (!server.silent) {
                         server.silent = true;
-                        log.warn("a server is silent, others are asked: server={}", server.address);
+                        log.warn(
+                                "server is not responding, preferring other servers: server={}",
+                                server.address);
                     }
-                    // When none answers, asking another only adds to their work.
+                    // Move pending requests only if another server is responsive. Otherwise
+                    // retries would only add load.
                     if (known.values().stream().anyMatch(Candidate::answers)) {
                         server.remote.abandon();
                     }
                 });
     }
 
-    /** The view of the majority of those that answer. */
+    /**
+     * Returns the leader that most responsive servers report, or an empty string if none reports
+     * one.
+     */
     @Override
     public String leader() {
         Map<String, Integer> votes = new HashMap<>();
@@ -296,7 +321,10 @@ public class RpcClient extends RetryingServerClient {
         return heard(RemoteServer.Status::datacenters);
     }
 
-    /** What the leader says, else another server that says something. */
+    /**
+     * Returns a field of the leader's status or, if that is empty, the first non-empty value from
+     * another responsive server.
+     */
     private List<String> heard(Function<RemoteServer.Status, List<String>> part) {
         Candidate leading = known.get(leader());
         return Stream.concat(Stream.ofNullable(leading), known.values().stream())
@@ -319,7 +347,8 @@ public class RpcClient extends RetryingServerClient {
         if (leading != null && isGood(leading, failed)) {
             return leading.remote;
         }
-        // Keep the current server unless another is fresher, so that indexes do not go back.
+        // Keep the current server unless another is more up to date, so that indexes do not go
+        // backward.
         Candidate stays = known.get(current);
         Candidate best = stays != null && isGood(stays, failed) ? stays : null;
         Candidate last = null;
@@ -363,11 +392,11 @@ public class RpcClient extends RetryingServerClient {
         return Optional.ofNullable(binding).flatMap(ClusterBinding::problem);
     }
 
-    /** Why no server answers. */
+    /** Returns the most specific known reason why no server responds. */
     protected String silence() {
         return clusterProblem()
                 .or(() -> transport.refusal(known.keySet()))
-                .orElseGet(() -> "no answer from " + String.join(", ", known.keySet()));
+                .orElseGet(() -> "no response from " + String.join(", ", known.keySet()));
     }
 
     @Override

@@ -11,8 +11,9 @@ import registry.rpc.ServerRequest;
 import registry.server.preparedquery.QueryEndpoint;
 
 /**
- * Shows nodes and services of other datacenters with the addresses that are tagged {@code wan}, as
- * {@code translate_wan_addrs} wants it.
+ * A {@link ServerClient} decorator that implements {@code translate_wan_addrs}. In responses from
+ * other datacenters, it replaces node and service addresses with their {@code wan} tagged
+ * addresses.
  */
 public record WanAddressTranslator(ServerClient serverClient) implements ServerClient.Forwarding {
 
@@ -37,7 +38,10 @@ public record WanAddressTranslator(ServerClient serverClient) implements ServerC
         return reply.withBody(pretty ? Json.writePretty(answer) : Json.write(answer));
     }
 
-    /** Nodes have texts as tagged addresses, services an address and a port. */
+    /**
+     * Translates all addresses in a JSON tree. A node's tagged address is a string, and a service's
+     * is an object with an address and a port.
+     */
     private static void translate(JsonNode value) {
         if (value instanceof ObjectNode row) {
             for (String of : List.of("", "Service")) {

@@ -32,16 +32,21 @@ import registry.rpc.transport.Transport;
 import registry.rpc.transport.TransportTls;
 
 /**
- * The other datacenters, by the servers that {@code retry_join_wan} lists. Each address is dialled
- * until its server says which datacenter it belongs to. From then on the {@link
- * RemoteDatacenterClient} of that datacenter keep a connection to it. While they have none, the
- * server may return under another name, so it is dialled for that again.
+ * The directory of remote datacenters, discovered from the servers listed in {@code
+ * retry_join_wan}.
+ *
+ * <p>Each address is dialed until the handshake reveals its datacenter. The {@link
+ * RemoteDatacenterClient} for that datacenter then maintains the connection. If the server stops
+ * responding, discovery starts again for its address, because it may come back as part of a
+ * different datacenter.
+ *
+ * <p>This class is thread-safe.
  */
 public final class WanDirectory implements Datacenters, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(WanDirectory.class);
     private static final long MAX_PAUSE_MILLIS = 2_000;
 
-    /** All listed servers that run are found by then. */
+    /** The time after startup by which all running servers are expected to be discovered. */
     static final long FOUND_NANOS = TimeUnit.SECONDS.toNanos(15);
 
     private final long began = System.nanoTime();
@@ -53,7 +58,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
 
     private final Map<String, PeerDialer> sought = new ConcurrentHashMap<>();
 
-    /** The datacenters by address, as the servers there said last. */
+    /** The datacenter that each address last reported. */
     private final Map<String, String> found = new ConcurrentHashMap<>();
 
     private final Map<String, RemoteDatacenterClient> known = new ConcurrentHashMap<>();
@@ -61,8 +66,10 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
             Thread.ofVirtual().name("wan-resolver").unstarted(this::resolveAll);
 
     /**
-     * @param tls of this server's own port; null for connections without TLS
-     * @param keys one of which the other datacenter has to have, without TLS
+     * Creates an empty directory.
+     *
+     * @param tls the TLS settings of this server's RPC port, or null to disable TLS
+     * @param keys the gossip keys. Without TLS, the remote datacenter must share one of them.
      */
     public WanDirectory(AgentConfig config, @Nullable TransportTls tls, Keyring keys) {
         this.config = config;
@@ -71,14 +78,16 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
         this.transport = transport("");
     }
 
-    /** Begins to look for them, and tells the log what it finds. */
+    /** Starts discovery in the background. */
     public void start() {
         resolver.start();
     }
 
     /**
-     * @param datacenter that the certificates of the servers have to name; empty while it is not
-     *     known
+     * Creates a transport for the servers of a datacenter.
+     *
+     * @param datacenter the datacenter that the server certificates must name, or empty if it is
+     *     not known yet
      */
     private Transport transport(String datacenter) {
         String name =
@@ -88,7 +97,10 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
         return new Transport(() -> "", tls == null ? null : tls.to(name), keys);
     }
 
-    /** Names may get other addresses, so they are resolved again and again. */
+    /**
+     * Resolves the configured names periodically, because their DNS records may change, and dials
+     * the addresses that have no responsive connection.
+     */
     private void resolveAll() {
         try {
             while (true) {
@@ -104,7 +116,9 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
                     if (System.nanoTime() - began > FOUND_NANOS
                             && !found.containsKey(address)
                             && silent.allows(address)) {
-                        LOG.warn("retry_join_wan: no answer since the start: address={}", address);
+                        LOG.warn(
+                                "retry_join_wan server has not responded since startup: address={}",
+                                address);
                     }
                 }
                 if (complete) {
@@ -116,23 +130,26 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
                 Thread.sleep(config.wan().interval());
             }
         } catch (InterruptedException closed) {
-            // There is nothing more to do.
+            // close() interrupts this thread to stop it.
         }
     }
 
-    /** Adds the addresses of a name; false when they can't be found now. */
+    /** Adds the RPC addresses of a name to the set. Returns false if DNS resolution fails. */
     private boolean resolve(String name, Set<String> all) {
         int port = config.ports().server();
         try {
             HostPort at = HostPort.parse(name, port);
-            // Files for Consul name the port of its gossip between datacenters.
+            // Consul configurations list the WAN gossip port. Use the server RPC port instead.
             boolean gossip = at.port() == config.ports().serfWan();
             for (InetAddress ip : InetAddress.getAllByName(at.host())) {
                 all.add(IpAddresses.withPort(ip.getHostAddress(), gossip ? port : at.port()));
             }
             return true;
         } catch (IOException e) {
-            LOG.warn("retry_join_wan: not resolved: name={} error={}", name, e.getMessage());
+            LOG.warn(
+                    "failed to resolve retry_join_wan address: name={} error={}",
+                    name,
+                    e.getMessage());
             return false;
         }
     }
@@ -152,7 +169,10 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
 
     private void found(String address, String datacenter) {
         if (!datacenter.equals(found.put(address, datacenter))) {
-            LOG.info("retry_join_wan: server found: address={} datacenter={}", address, datacenter);
+            LOG.info(
+                    "discovered retry_join_wan server: address={} datacenter={}",
+                    address,
+                    datacenter);
         }
         if (!datacenter.equals(config.node().datacenter())) {
             known.computeIfAbsent(
@@ -175,7 +195,8 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     }
 
     private void forget(String address) {
-        // An entry is complete when its server is found.
+        // computeIfPresent() waits for a concurrent computeIfAbsent(), in case the handshake
+        // completes before the dialer is in the map.
         sought.computeIfPresent(
                 address,
                 (at, dialer) -> {
@@ -188,7 +209,8 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     public RetryingServerClient in(String datacenter) {
         RemoteDatacenterClient servers = known.get(datacenter);
         if (servers == null || !found.containsValue(datacenter)) {
-            // Not one that is tried again: by then it may have a name.
+            // Throw a non-retriable error, because only a new lookup can find a datacenter that is
+            // discovered later.
             ApiException missing = missing();
             throw missing == null
                     ? ApiException.noPathToDatacenter()
@@ -198,8 +220,9 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     }
 
     /**
-     * A listed server that has not answered since the start may be of any datacenter. Later it is
-     * rather one of those that are known, unless there are none.
+     * Returns the error for an unknown datacenter if it may belong to a server that has not been
+     * discovered yet, and otherwise null. After the discovery timeout, undiscovered servers are
+     * assumed to belong to known datacenters, unless none is known.
      */
     @Override
     public @Nullable ApiException missing() {
@@ -209,11 +232,11 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
                 ? null
                 : new ApiException(
                         isStarting ? ApiException.Kind.NO_LEADER : ApiException.Kind.UNREACHABLE,
-                        "No path to datacenter: servers in retry_join_wan have not answered yet"
+                        "No path to datacenter: servers in retry_join_wan have not responded yet"
                                 + refused().map(why -> ": " + why).orElse(""));
     }
 
-    /** Why listed servers have refused this one, or this one them. */
+    /** Returns the reason if the handshake with a listed server was rejected by either side. */
     public Optional<String> refused() {
         return transport.refusal(sought.keySet());
     }
@@ -228,7 +251,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
                 .toList();
     }
 
-    /** The servers of all other datacenters. */
+    /** Returns the servers of all remote datacenters. */
     public List<Member> members() {
         return known.values().stream().flatMap(servers -> servers.members().stream()).toList();
     }

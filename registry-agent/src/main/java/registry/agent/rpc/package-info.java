@@ -1,4 +1,4 @@
-/** How an agent that is no server reaches those that are. */
+/** The RPC clients with which an agent reaches the servers of its own and of other datacenters. */
 @NullMarked
 package registry.agent.rpc;
 

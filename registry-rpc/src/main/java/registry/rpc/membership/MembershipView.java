@@ -7,43 +7,54 @@ import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 import registry.api.Node;
 
-/** The gossip members, as the leader's duties need them. */
+/** A view of the gossip members for code that does not depend on the gossip implementation. */
 public interface MembershipView {
-    /** Before the ID of a service: the fact that says why the catalogue refuses it. */
+    /**
+     * The prefix of the metadata keys that report why the catalog rejected a service. The service
+     * ID follows the prefix.
+     */
     String REFUSED = "refused:";
 
     /**
-     * Begins the facts that are warnings about the machine of a member: sentences for operators.
+     * The prefix of the metadata keys whose values are warnings for operators about a member's
+     * host.
      */
     String WARNING = "warning:";
 
     /** The warning that a server publishes while a write to its disk is stalled. */
     String DISK_STALLED = WARNING + "disk_stalled";
 
-    /** The fact of a failed member whose machine answers: only its agent has ended. */
+    /**
+     * The metadata key that marks a failed member whose host is still reachable, meaning that only
+     * its agent has stopped.
+     */
     String ENDED = "ended";
 
     /**
-     * The fact with the ID of a member's cluster. It is absent or empty until the member has one.
+     * The metadata key for the ID of a member's cluster. The value is absent or empty until the
+     * member has joined one.
      */
     String CLUSTER_ID = "cluster_id";
 
     /** The metadata key for a server's ID in the Raft configuration. */
     String RAFT_ID = "raft_id";
 
-    /** The facts that say from when to when the certificates of a member are valid. */
+    /** The metadata key for the validity period of a member's TLS certificates. */
     String CERTIFICATE = "tls:cert";
 
-    /** The same of the authorities that have signed them. */
+    /**
+     * The metadata key for the validity period of the CA certificates that signed a member's
+     * certificates.
+     */
     String AUTHORITY = "tls:ca";
 
     /**
-     * A gossip member with its data for the catalogue.
+     * A gossip member.
      *
-     * @param rpcPort 0 on a client agent
-     * @param tags as {@code /v1/agent/members} shows them
-     * @param facts internal data that members exchange; on a server {@code raft_id}, {@code
-     *     cluster_id} and {@code expect}
+     * @param rpcPort the server's RPC port, or 0 for a client agent
+     * @param tags the tags that {@code /v1/agent/members} reports
+     * @param facts the internal metadata that members exchange, such as a server's {@code raft_id},
+     *     {@code cluster_id} and {@code expect}
      */
     record Peer(
             String id,
@@ -103,19 +114,21 @@ public interface MembershipView {
         return Set.of();
     }
 
-    /** Returns the older agent that has this node's name or ID, if one has responded. */
+    /** Returns the older agent that has this node's name or ID, if such an agent has responded. */
     default Optional<Peer> rival() {
         return Optional.empty();
     }
 
-    /** Whether this node has only just started, and does not know the others yet. */
+    /** Returns whether this node has just started and has not discovered the other members yet. */
     default boolean isJoining() {
         return false;
     }
 
-    /** Calls the listener, on a thread that may not be blocked, whenever a member has changed. */
+    /**
+     * Registers a listener that is called whenever a member changes. The listener must not block.
+     */
     void onChange(Runnable listener);
 
-    /** Replaces this node's own facts and sends them to all members; does not block. */
+    /** Replaces this node's metadata and sends it to all members. Does not block. */
     void publish(SortedMap<String, String> facts);
 }

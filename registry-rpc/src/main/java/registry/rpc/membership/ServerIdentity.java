@@ -6,10 +6,10 @@ import java.util.SortedMap;
 
 /**
  * The identity that a server reports on the RPC port. Unlike a gossip record, which any member can
- * forge, this comes from a peer that has passed admission as a server.
+ * forge, it comes from a peer that was admitted as a server.
  *
  * @param address the server's advertised RPC address as {@code ip:port}
- * @param facts the same facts that the server publishes in gossip
+ * @param facts the metadata that the server also publishes in gossip
  * @param predecessors the clusters that this server's cluster replaced through {@code peers.json}
  * @param hasLeader whether the server knows a leader of its cluster
  * @param raftPeers the Raft IDs of the voters and learners that the server knows

@@ -23,9 +23,9 @@ import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
 
 /**
- * Requests the {@link ServerIdentity} of the servers at a set of addresses. The protocol works
- * across clusters, so an agent can find out which cluster a server belongs to before it sends any
- * request to that server. Thread-safe.
+ * A poller that requests the {@link ServerIdentity} of the servers at a set of addresses. The
+ * protocol works across clusters, so an agent can find out which cluster a server belongs to before
+ * sending it any other request. This class is thread-safe.
  */
 public final class ServerMonitor implements AutoCloseable {
     /** The maximum number of addresses that gossip can make an agent connect to. */
@@ -54,10 +54,10 @@ public final class ServerMonitor implements AutoCloseable {
     public record Response(ServerIdentity server, long requestedAt) {}
 
     /**
-     * Creates a monitor without addresses.
+     * Creates a poller with no addresses.
      *
-     * @param datacenter servers of other datacenters are ignored
-     * @param onChange called when a server reports a different identity; must not block
+     * @param datacenter the local datacenter; servers in other datacenters are ignored
+     * @param onChange called when a server connects or reports a different identity; must not block
      */
     public ServerMonitor(Transport transport, String datacenter, String nodeId, Runnable onChange) {
         this.transport = transport;
@@ -66,7 +66,7 @@ public final class ServerMonitor implements AutoCloseable {
         this.onChange = onChange;
     }
 
-    /** Returns the protocol with which a server responds to the monitors of other agents. */
+    /** Returns the protocol with which a server responds to identity requests. */
     public static Protocol service(String nodeId, Supplier<ServerIdentity> identity) {
         return protocol(nodeId, request -> request.reply(Json.write(identity.get())));
     }
@@ -85,9 +85,9 @@ public final class ServerMonitor implements AutoCloseable {
     }
 
     /**
-     * Returns the RPC addresses that gossip proposes for servers, with the state of each. Servers
-     * that have left are omitted. If there are too many, servers at join addresses come first, then
-     * live servers.
+     * Returns the unverified RPC addresses of the servers in gossip, with the state of each.
+     * Servers that have left are omitted. If there are more than 64, servers at join addresses are
+     * preferred, followed by live servers.
      */
     public static Map<String, MembershipView.State> proposedAddresses(MembershipView members) {
         Set<String> joinTargets = members.joinTargets();
@@ -159,7 +159,7 @@ public final class ServerMonitor implements AutoCloseable {
 
         @Override
         public void request(PeerConnection.Request request) {
-            request.refuse("no requests on this connection");
+            request.refuse("this connection does not accept requests");
         }
 
         @Override

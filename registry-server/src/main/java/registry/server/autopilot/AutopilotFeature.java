@@ -10,7 +10,7 @@ import registry.server.feature.ServerContext;
 import registry.server.feature.TableSpec;
 import registry.server.state.ResultType;
 
-/** The Autopilot configuration and the health of the servers. */
+/** The feature that stores the Autopilot configuration and monitors server health. */
 public final class AutopilotFeature implements Feature {
 
     @Override

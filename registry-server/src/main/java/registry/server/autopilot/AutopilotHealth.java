@@ -5,14 +5,17 @@ import java.util.List;
 import java.util.SortedMap;
 
 /**
- * How the servers are.
+ * The health of the Raft servers, as seen by the leader.
  *
- * @param failureTolerance how many healthy voters may fail before a quorum is lost
+ * @param failureTolerance the number of healthy voters that can fail without loss of quorum
  */
 public record AutopilotHealth(boolean healthy, int failureTolerance, List<ServerHealth> servers) {
     /**
-     * @param status of the gossip member: alive, leaving, left, failed, none
-     * @param stableSince last change of the health, as RFC 3339
+     * The health of one server.
+     *
+     * @param status the gossip state in lowercase, such as {@code alive} or {@code failed}, or
+     *     {@code none} if the server is not a gossip member
+     * @param stableSince the time of the last health change, in RFC 3339 format
      */
     public record ServerHealth(
             String id,

@@ -9,7 +9,10 @@ import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
-/** Autopilot's configuration: one row, or none before the first write. */
+/**
+ * The table that stores the Autopilot configuration. It has one row, or none before the first
+ * write.
+ */
 @Deterministic
 public final class AutopilotTable {
     private static final String KEY = "config";
@@ -24,14 +27,17 @@ public final class AutopilotTable {
         return state.get(CONFIG, KEY);
     }
 
-    /** On what condition it is written. */
+    /** The condition under which the configuration is written. */
     public enum Verb {
         SET,
-        /** When the row's ModifyIndex is the one given; 0: when there is none. */
+        /**
+         * A write that succeeds only if the given index equals the row's {@code ModifyIndex}, or is
+         * 0 and the row does not exist.
+         */
         CAS
     }
 
-    /** The result is whether the configuration was written. */
+    /** The command that writes the configuration. Its result is false if a check-and-set fails. */
     public record Write(AutopilotConfig config, Verb verb, long cas) implements Op<Boolean> {
         @Override
         public Boolean apply(Tx tx) {

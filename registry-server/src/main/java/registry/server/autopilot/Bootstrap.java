@@ -11,42 +11,59 @@ import java.util.stream.Collectors;
 import registry.server.autopilot.ServerMetadata.BootstrapVote;
 
 /**
- * How servers without a cluster join an existing one or bootstrap a new one. There are never two
- * clusters, whatever each server sees of the others and when:
+ * The protocol by which a server without a cluster joins an existing one or bootstraps a new one.
  *
- * <ul>
- *   <li>A server casts one bootstrap vote while its disk exists, and writes it to disk before any
- *       other server learns it: the ID of the new cluster and its first voters.
- *   <li>It starts to take part when all of these voters have cast the same vote, or one of them
- *       already takes part.
- * </ul>
+ * <p>A <em>bootstrap vote</em> consists of a new cluster ID and the Raft IDs of the initial voters.
+ * A server casts at most one vote per Raft ID, and syncs it to disk before publishing it. Each
+ * server calls {@link #next} repeatedly with the metadata of the other live servers:
  *
- * Two votes that share a voter can't both succeed. So a vote that shares a voter with an existing
- * cluster is void, and its server joins that cluster.
+ * <ol>
+ *   <li>If the server has not voted and exactly one cluster exists, it joins that cluster.
+ *   <li>Otherwise it waits until {@code bootstrap_expect} servers with the same setting are known.
+ *       Those with the lowest Raft IDs become the initial voters, and the first of them proposes
+ *       the vote. With {@code bootstrap_expect} 1, the server votes for itself once it has stopped
+ *       looking for an existing cluster.
+ *   <li>Each server that is named in the proposal casts the same vote. The others wait for the
+ *       cluster to form, and then join it in step 1.
+ *   <li>A server starts Raft when all initial voters have cast its vote, or when another server is
+ *       already running the cluster that it voted for.
+ *   <li>If an initial voter has cast a different vote or joined another cluster, the vote can never
+ *       succeed. The server then joins the existing cluster, if there is exactly one.
+ * </ol>
+ *
+ * <p>A vote must be unanimous and is never changed, so two votes that share a voter cannot both
+ * succeed, even if servers have different or outdated views of each other. Conflicting votes,
+ * different {@code bootstrap_expect} values and multiple clusters result in {@link Step.Conflict}.
  */
 final class Bootstrap {
     sealed interface Step {
-        /** Look again when something has changed. */
+        /** The instruction to try again when the membership changes. */
         record Wait(String why) implements Step {}
 
         record Vote(BootstrapVote vote) implements Step {}
 
-        /** All founders have cast the same vote, or one of them takes part already. */
+        /**
+         * The instruction to start Raft, because all initial voters have cast the same vote or the
+         * cluster is already running.
+         */
         record StartRaft() implements Step {}
 
-        /** There is a cluster, whose leader adds this server. */
+        /** The instruction to join an existing cluster, whose leader then adds this server. */
         record Join(String clusterId) implements Step {}
 
-        /** An operator has to decide. */
+        /** A conflict that an operator must resolve. */
         record Stuck(String why) implements Step {}
     }
 
     private Bootstrap() {}
 
     /**
+     * Returns this server's next bootstrap step. Has no side effects other than generating an ID.
+     *
      * @param others the other servers that are alive according to gossip
-     * @param mayFoundAlone true when there is no address left to try; only a server with {@code
-     *     bootstrap_expect} 1 uses it
+     * @param mayBootstrapAlone whether the search for an existing cluster is over; used only if
+     *     {@code bootstrap_expect} is 1
+     * @param newId generates the ID of a new cluster
      */
     static Step next(
             ServerMetadata self,
@@ -66,13 +83,13 @@ final class Bootstrap {
         }
         if (clusters.size() > 1) {
             return new Step.Stuck(
-                    "gossip knows several clusters, %s, and this server belongs to none"
+                    "found multiple clusters in gossip, %s, and cannot choose which to join"
                             .formatted(clusters));
         }
         if (self.expect() == 1) {
             return mayFoundAlone
                     ? new Step.Vote(new BootstrapVote(newId.get(), List.of(self.raftId())))
-                    : new Step.Wait("looking for a cluster before founding one");
+                    : new Step.Wait("looking for an existing cluster before bootstrapping");
         }
         return chooseVote(self, others, newId);
     }
@@ -101,17 +118,17 @@ final class Bootstrap {
         }
         return broken
                 ? new Step.Stuck(
-                        "servers have voted for different clusters; stop those that are"
-                                + " too many and move their data directories away")
+                        "servers have voted to bootstrap different clusters; stop the extra "
+                                + "servers and remove their data directories")
                 : new Step.Wait(
-                        "waiting for %d of the %d servers that found the cluster"
+                        "waiting for bootstrap votes from %d of %d initial voters"
                                 .formatted(missing.size(), mine.founders().size()));
     }
 
     private static Step chooseVote(
             ServerMetadata self, Collection<ServerMetadata> others, Supplier<String> newId) {
         if (self.expect() == 0) {
-            return new Step.Wait("no cluster is known yet, and bootstrap_expect is not set");
+            return new Step.Wait("no existing cluster found, and bootstrap_expect is not set");
         }
         Set<BootstrapVote> given =
                 others.stream()
@@ -119,13 +136,14 @@ final class Bootstrap {
                         .filter(BootstrapVote::isCast)
                         .collect(Collectors.toSet());
         if (given.size() > 1) {
-            return new Step.Stuck("servers have voted for different clusters: " + given);
+            return new Step.Stuck("servers have voted to bootstrap different clusters: " + given);
         }
         if (given.size() == 1) {
             BootstrapVote theirs = given.iterator().next();
             return theirs.founders().contains(self.raftId())
                     ? new Step.Vote(theirs)
-                    : new Step.Wait("others found a cluster, this server will join it");
+                    : new Step.Wait(
+                            "other servers are bootstrapping a cluster, which this server will join");
         }
         List<String> alike = new ArrayList<>(List.of(self.raftId()));
         for (ServerMetadata other : others) {
@@ -133,18 +151,18 @@ final class Bootstrap {
                 alike.add(other.raftId());
             } else if (other.expect() != 0) {
                 return new Step.Stuck(
-                        "servers with different bootstrap_expect: %d here, %d there"
+                        "servers have different bootstrap_expect values: %d on this server, %d on another"
                                 .formatted(self.expect(), other.expect()));
             }
         }
         if (alike.size() < self.expect()) {
             return new Step.Wait(
-                    "%d of %d servers are here".formatted(alike.size(), self.expect()));
+                    "found %d of %d expected servers".formatted(alike.size(), self.expect()));
         }
         alike.sort(Comparator.naturalOrder());
         List<String> founders = List.copyOf(alike.subList(0, self.expect()));
         return founders.getFirst().equals(self.raftId())
                 ? new Step.Vote(new BootstrapVote(newId.get(), founders))
-                : new Step.Wait("another server proposes whom to found the cluster with");
+                : new Step.Wait("waiting for another server to propose the initial voters");
     }
 }

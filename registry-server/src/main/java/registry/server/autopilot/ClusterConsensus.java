@@ -43,10 +43,20 @@ import registry.server.raft.StateMachine;
 import registry.server.state.FeatureLevels;
 
 /**
- * Consensus among the servers that gossip knows. It finds or founds the cluster first ({@link
- * Bootstrap}); until then there is no leader. As the leader it takes newcomers in and lets leavers
- * go ({@link VoterChangePlanner}). One thread, {@code cluster}, does all of this; it wakes when a
- * member has changed, and each second.
+ * The {@link Consensus} implementation for servers that discover each other through gossip.
+ *
+ * <p>A background thread named {@code cluster} runs these steps every second and after each
+ * membership change:
+ *
+ * <ol>
+ *   <li>It publishes this server's metadata and requests the identities of the other servers.
+ *   <li>If Raft has not started, it takes the next {@link Bootstrap} step and skips the remaining
+ *       steps. Until Raft starts, requests fail because there is no leader.
+ *   <li>It halts the process if a {@code peers.json} recovery has replaced this cluster; see {@link
+ *       Succession}.
+ *   <li>It updates the connections to the other servers and stores their addresses.
+ *   <li>On the leader, it adds and removes servers as {@link VoterChangePlanner} decides.
+ * </ol>
  */
 public final class ClusterConsensus implements Consensus {
     private static final Logger log = LoggerFactory.getLogger(ClusterConsensus.class);
@@ -86,13 +96,14 @@ public final class ClusterConsensus implements Consensus {
     private final LogRateLimiter reports = new LogRateLimiter(Duration.ofSeconds(10));
 
     /**
-     * Starts to look for the cluster. A server that needs no others takes part before this returns.
+     * Starts the search for a cluster. Raft is started before this constructor returns if the
+     * server already belongs to a cluster or can bootstrap alone.
      *
-     * @param transport serves Raft once this server takes part; the caller opens its port
-     * @param seeks true when addresses of others are configured, even for a server that expects
-     *     none
-     * @throws IOException when the data on disk is unusable; the message says what is damaged and
-     *     what to do
+     * @param transport the transport on which Raft is served; the caller opens its port
+     * @param hasJoinAddresses whether join addresses are configured, in which case a server with
+     *     {@code bootstrap_expect} 1 first looks for an existing cluster
+     * @throws IOException if the data on disk is unusable; the message describes the problem and
+     *     the remedy
      */
     public ClusterConsensus(
             RaftStorage disk,
@@ -141,9 +152,9 @@ public final class ClusterConsensus implements Consensus {
                     directory.update(responding());
                     again = raft == null ? bootstrap() : maintain();
                 } catch (ApiException e) {
-                    log.warn("members not changed: error=\"{}\"", e.text());
+                    log.warn("failed to change Raft configuration: error=\"{}\"", e.text());
                 } catch (IOException | RuntimeException e) {
-                    log.error("the cluster can't be maintained", e);
+                    log.error("cluster maintenance failed", e);
                 }
                 if (changed.tryAcquire(
                         again ? RETRY_MILLIS : PERIOD_MILLIS, TimeUnit.MILLISECONDS)) {
@@ -207,12 +218,12 @@ public final class ClusterConsensus implements Consensus {
         }
         int used = heap.percent();
         if (used >= 50 && used / 10 > heapTenths) {
-            log.warn("the heap fills: used={}% of={}MB", used, heap.max() >> 20);
+            log.warn("heap usage is high: used={}% max={}MB", used, heap.max() >> 20);
         }
         heapTenths = used / 10;
     }
 
-    /** Finds or founds the cluster. True when there may be more to do at once. */
+    /** Takes the next bootstrap step. Returns true if another step may be possible soon. */
     private boolean bootstrap() throws IOException {
         List<ServerIdentity> responding = responding();
         List<ServerMetadata> others = new ArrayList<>();
@@ -220,8 +231,8 @@ public final class ClusterConsensus implements Consensus {
             if (member.server()
                     && member.state() == State.ALIVE
                     && !member.id().equals(config.nodeId())) {
-                // A server that names a cluster in gossip but does not respond can only delay the
-                // bootstrap. Its other facts are not used.
+                // A server that advertises a cluster in gossip but does not respond can only delay
+                // the bootstrap. The rest of its metadata is ignored.
                 responding.stream()
                         .filter(server -> server.nodeId().equals(member.id()))
                         .findFirst()
@@ -243,7 +254,7 @@ public final class ClusterConsensus implements Consensus {
             case Step.Stuck stuck -> report(stuck.why(), true);
             case Step.Vote next -> {
                 log.info(
-                        "founding a cluster: cluster_id={} founders={}",
+                        "bootstrapping cluster: cluster_id={} initial_voters={}",
                         next.vote().clusterId(),
                         next.vote().founders());
                 disk.bind(next.vote().clusterId(), next.vote().founders());
@@ -259,7 +270,8 @@ public final class ClusterConsensus implements Consensus {
                             .noneMatch(server ->
                                     server.hasLeader()
                                             && server.clusterId().equals(join.clusterId())) ->
-                    // The cluster's servers may be in the process of being replaced by empty ones.
+                    // Wait for a leader, because the cluster's servers may be in the process of
+                    // being replaced by empty ones.
                     report(
                             "waiting for a leader of cluster %s to respond on the RPC port"
                                     .formatted(join.clusterId()),
@@ -268,7 +280,7 @@ public final class ClusterConsensus implements Consensus {
                 if (reportIfTooOld(join.clusterId())) {
                     return false;
                 }
-                log.info("joining a cluster: cluster_id={}", join.clusterId());
+                log.info("joining cluster: cluster_id={}", join.clusterId());
                 disk.bind(join.clusterId(), List.of());
                 takePart();
                 publish();
@@ -278,8 +290,9 @@ public final class ClusterConsensus implements Consensus {
     }
 
     /**
-     * Returns the cluster that all join addresses lead to. Other clusters in gossip then do not
-     * keep this server from joining. A server that has cast a bootstrap vote has no choice.
+     * Returns the cluster that all join addresses belong to, so that other clusters in gossip do
+     * not prevent this server from joining. Returns empty if there is no such cluster or this
+     * server has cast a bootstrap vote.
      */
     private Optional<String> clusterAtJoinAddresses() {
         Set<String> joinTargets = members.joinTargets();
@@ -296,7 +309,11 @@ public final class ClusterConsensus implements Consensus {
                 : Optional.empty();
     }
 
-    /** Of several that all look for a cluster, one gives up first. */
+    /**
+     * Returns whether this server should stop looking for a cluster and bootstrap alone. If several
+     * servers with {@code bootstrap_expect} 1 are looking, only the one with the lowest Raft ID
+     * does so.
+     */
     private boolean hasSoughtLongEnough(List<ServerMetadata> others) {
         boolean isFirst =
                 others.stream()
@@ -308,7 +325,11 @@ public final class ClusterConsensus implements Consensus {
     private void report(String why, boolean isTrouble) {
         if (reports.allows(why)) {
             log.atLevel(isTrouble ? Level.ERROR : Level.INFO)
-                    .log("no cluster{}: reason=\"{}\"", isTrouble ? "" : " yet", why);
+                    .log(
+                            isTrouble
+                                    ? "failed to join or bootstrap cluster: reason=\"{}\""
+                                    : "waiting to join or bootstrap cluster: reason=\"{}\"",
+                            why);
         }
     }
 
@@ -323,7 +344,10 @@ public final class ClusterConsensus implements Consensus {
         }
     }
 
-    /** Keeps connections and members right. True when there may be more to do at once. */
+    /**
+     * Updates the peer connections and, on the leader, the Raft configuration. Returns true if more
+     * work may be possible soon.
+     */
     private boolean maintain() throws IOException {
         JraftNode group = raft;
         if (group == null) {
@@ -339,7 +363,8 @@ public final class ClusterConsensus implements Consensus {
             voters.follow();
             return false;
         }
-        // Removing the recovered server from the voters would disprove a true claim.
+        // Make no changes while a recovery claim is pending. Removing the recovered server from
+        // the voters would make a valid claim appear false.
         return !group.isReadyLeader() || !succession.hasPendingClaim() && voters.change(group);
     }
 
@@ -369,7 +394,10 @@ public final class ClusterConsensus implements Consensus {
         }
     }
 
-    /** Logs the servers of other clusters. Two clusters never merge. */
+    /**
+     * Logs an error for each responding server that belongs to another cluster. Clusters never
+     * merge.
+     */
     private void reportOtherClusters() {
         for (ServerIdentity server : responding()) {
             String theirs = server.clusterId();
@@ -377,7 +405,8 @@ public final class ClusterConsensus implements Consensus {
                     && !theirs.equals(disk.clusterId())
                     && reports.allows(server.nodeId())) {
                 log.error(
-                        "server belongs to another cluster; the clusters stay apart: server={} address={} cluster_id={} local_cluster_id={}",
+                        "ignoring server that belongs to another cluster: server={} address={} "
+                                + "cluster_id={} local_cluster_id={}",
                         server.name(),
                         server.address(),
                         theirs,
@@ -386,7 +415,10 @@ public final class ClusterConsensus implements Consensus {
         }
     }
 
-    /** Keeps connections to all members and candidates, and stores their addresses. */
+    /**
+     * Maintains connections to all Raft peers and joining servers, and stores the addresses of the
+     * peers.
+     */
     private void connect(JraftNode group) {
         Set<String> wanted = new HashSet<>();
         group.members().peers().forEach(peer -> wanted.add(peer.id()));
@@ -478,7 +510,7 @@ public final class ClusterConsensus implements Consensus {
         }
     }
 
-    /** Asks Raft; {@code otherwise} before this server takes part in a cluster. */
+    /** Applies a function to the Raft node, or returns {@code fallback} if Raft has not started. */
     private <T> T ofRaft(Function<JraftNode, T> question, T otherwise) {
         JraftNode now = raft;
         return now == null ? otherwise : question.apply(now);

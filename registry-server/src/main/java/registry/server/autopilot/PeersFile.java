@@ -13,10 +13,12 @@ import registry.server.config.ServerConfig;
 import registry.server.raft.RaftStorage;
 
 /**
- * Recovery of a cluster that has lost most of its servers for good. As for Consul, an operator
- * writes {@code raft/peers.json} into the data directory of a server that is left, and starts it.
- * The file must name this server alone: the others join it with empty data directories, so that no
- * two servers can begin with different states.
+ * Outage recovery for a cluster that has permanently lost its quorum. As in Consul, an operator
+ * creates {@code raft/peers.json} in the data directory of a surviving server and starts that
+ * server.
+ *
+ * <p>Unlike in Consul, the file must list only this server. The other servers rejoin with empty
+ * data directories, which ensures that all servers start from the same state.
  */
 final class PeersFile {
     private static final Logger log = LoggerFactory.getLogger(PeersFile.class);
@@ -24,10 +26,11 @@ final class PeersFile {
     private PeersFile() {}
 
     /**
-     * Makes this server the only voter of a new cluster with all that it has, if the file is there,
-     * and deletes the file.
+     * Makes this server the only voter of a new cluster and deletes {@code peers.json}. The server
+     * keeps all of its data. Does nothing if the file does not exist.
      *
-     * @throws IOException when the file is not usable; nothing has been changed
+     * @throws IOException if the file is invalid or the server has no Raft data, in which case
+     *     nothing is changed
      */
     static void apply(RaftStorage disk, ServerConfig config) throws IOException {
         Path file = config.dataDir().resolve("raft").resolve("peers.json");
@@ -37,25 +40,31 @@ final class PeersFile {
         String address = IpAddresses.withPort(config.address(), config.rpcPort());
         if (!namesOnly(address, config.nodeId(), Json.mapper().readTree(file.toFile()))) {
             throw new IOException(
-                    "%s must name this server alone, as [{\"id\": \"%s\", \"address\": \"%s\"}]; start the others with empty data directories"
+                    ("%s must list only this server, as [{\"id\": \"%s\", \"address\": "
+                                    + "\"%s\"}]; start the other servers with empty data directories")
                             .formatted(file, config.nodeId(), address));
         }
         if (!disk.hasHistory()) {
             throw new IOException(
-                    "%s is for a server that has data of its cluster, and this one has none"
+                    ("cannot recover with %s because this server has no Raft data; use a "
+                                    + "server that has the cluster's data")
                             .formatted(file));
         }
         String before = disk.clusterId();
         disk.recoverAsSoleVoter(UUID.randomUUID().toString());
         Files.delete(file);
         log.warn(
-                "this server goes on alone, as {} asked: cluster_id={} before={}",
+                "recovered from peers.json as the only voter of a new cluster: file={} "
+                        + "cluster_id={} previous_cluster_id={}",
                 file,
                 disk.clusterId(),
                 before);
     }
 
-    /** Consul took plain addresses until its Raft protocol 3, and takes objects since. */
+    /**
+     * Returns whether the file lists only this server. Accepts both Consul formats: address strings
+     * (Raft protocol 2 and earlier) and objects (Raft protocol 3).
+     */
     private static boolean namesOnly(String address, String nodeId, JsonNode peers) {
         if (!peers.isArray() || peers.size() != 1) {
             return false;

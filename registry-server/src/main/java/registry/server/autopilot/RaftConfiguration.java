@@ -3,9 +3,9 @@ package registry.server.autopilot;
 import java.util.List;
 
 /**
- * Consul's {@code /v1/operator/raft/configuration}.
+ * The response of {@code /v1/operator/raft/configuration}.
  *
- * @param index always 0, as Consul's is
+ * @param index always 0, as in Consul
  */
 public record RaftConfiguration(List<RaftServer> servers, long index) {
     public record RaftServer(

@@ -23,12 +23,12 @@ import registry.server.raft.Consensus.Peer;
 import registry.server.raft.RaftStorage;
 
 /**
- * Maps Raft IDs to nodes and addresses.
+ * A mapping from Raft IDs to nodes and addresses.
  *
- * <p>Gossip only proposes addresses. A server's address and facts are those that it last reported
- * on the RPC port, or the address stored on disk if it has not responded since this process
- * started. Gossip supplies the membership state, and the names of servers that never responded.
- * Thread-safe.
+ * <p>Addresses from gossip are not trusted until they are verified. A server's address and metadata
+ * are those that it last reported on the RPC port. If it has not responded since this process
+ * started, the address stored on disk is used. Gossip supplies the membership state, and the names
+ * of servers that have never responded. This class is thread-safe.
  */
 final class ServerDirectory {
     private final ServerConfig config;
@@ -39,7 +39,10 @@ final class ServerDirectory {
     /** The last identity that each server of this cluster reported, by Raft ID. */
     private final Map<String, ServerIdentity> verified = new ConcurrentHashMap<>();
 
-    /** The gossip member of each Raft ID, also after gossip has forgotten a verified server. */
+    /**
+     * The gossip member for each Raft ID. Verified servers and stored peers remain here after
+     * gossip has removed them.
+     */
     private final Map<String, MembershipView.Peer> seen = new ConcurrentHashMap<>();
 
     private volatile boolean changed = true;
@@ -47,7 +50,7 @@ final class ServerDirectory {
     /** The addresses of the other servers that are stored on disk. */
     private volatile SortedMap<String, InetSocketAddress> kept;
 
-    /** The thread of the last write of {@link #kept}. */
+    /** The thread that performs the latest write of {@link #storedAddresses}. */
     @GuardedBy("this")
     private @Nullable Thread writer;
 
@@ -66,7 +69,7 @@ final class ServerDirectory {
     }
 
     /**
-     * Returns the addresses to monitor: those that gossip proposes, and those of the Raft peers.
+     * Returns the addresses to poll: those of the servers in gossip and those of the Raft peers.
      */
     Set<String> addressesToMonitor() {
         Set<String> addresses = new HashSet<>(ServerMonitor.proposedAddresses(members).keySet());
@@ -115,7 +118,10 @@ final class ServerDirectory {
         return verified.containsKey(raftId);
     }
 
-    /** Returns the facts of the given servers that have responded, by node ID. */
+    /**
+     * Returns the metadata of the given servers by node ID, omitting servers that have never
+     * responded.
+     */
     Map<String, Map<String, String>> reportedFacts(List<Peer> group) {
         Map<String, Map<String, String>> facts = new HashMap<>();
         for (Peer peer : group) {
@@ -129,7 +135,7 @@ final class ServerDirectory {
 
     /**
      * Returns the servers in gossip that have a Raft ID. A member that claims the Raft ID of
-     * another verified server is left out, and the facts of a verified server replace those from
+     * another verified server is omitted, and the metadata of a verified server replaces that from
      * gossip.
      */
     List<VoterChangePlanner.Candidate> candidates() {
@@ -197,7 +203,10 @@ final class ServerDirectory {
         return server == null ? kept.get(raftId) : IpAddresses.socketAddress(server.address());
     }
 
-    /** Returns the address of {@link #at} as {@code ip:port}, or an empty string. */
+    /**
+     * Returns the result of {@link #socketAddress} as {@code ip:port}, or an empty string if the
+     * address is unknown.
+     */
     String addressOf(String raftId) {
         InetSocketAddress at = at(raftId);
         return at == null
@@ -206,9 +215,9 @@ final class ServerDirectory {
     }
 
     /**
-     * Stores the addresses of the group's members for the next start. It writes them in the
-     * background, so that a hung disk does not block the caller: once per process, which replaces a
-     * lost copy, and after every change. Call it periodically.
+     * Stores the addresses of the Raft peers for the next start. Call this periodically. The
+     * addresses are written after every change, and once per process to restore a lost row backup.
+     * The write runs in the background, so a stalled disk does not block the caller.
      */
     synchronized void keep(List<Peer> group) {
         SortedMap<String, InetSocketAddress> found = new TreeMap<>();
@@ -218,7 +227,8 @@ final class ServerDirectory {
                 found.put(peer.id(), at);
             }
         }
-        // An empty list means that this is the only server, so it must not stand for "unknown".
+        // A stored empty list means that this is the only server, so do not store one merely
+        // because the addresses are unknown.
         boolean isKnown =
                 !found.isEmpty()
                         || group.stream().map(Peer::id).toList().equals(List.of(disk.raftId()));
@@ -232,7 +242,7 @@ final class ServerDirectory {
         }
     }
 
-    /** Waits for the write that {@link #keep} has started. */
+    /** Waits for the write that {@link #saveAddresses} has started. */
     synchronized void awaitWritten() {
         try {
             if (writer != null) {
@@ -243,12 +253,12 @@ final class ServerDirectory {
         }
     }
 
-    /** Returns the node behind a Raft ID. An unknown node is identified by the Raft ID alone. */
+    /** Returns the node that has a Raft ID. An unknown node is identified by the Raft ID alone. */
     Peer named(String raftId) {
         return named(new Peer(raftId, "", "", true, true));
     }
 
-    /** Returns a member of the Raft group with its node ID, name and address. */
+    /** Returns a copy of a Raft peer with its node ID, name and address filled in. */
     Peer named(Peer peer) {
         if (peer.id().equals(disk.raftId())) {
             return new Peer(

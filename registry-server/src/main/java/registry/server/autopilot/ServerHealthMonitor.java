@@ -23,8 +23,9 @@ import registry.server.raft.Consensus.FollowerProgress;
 import registry.server.state.StateStore;
 
 /**
- * Reports the health of the servers, and tells the consensus the configuration by which the leader
- * changes the voters. One lock, for memory only.
+ * The leader task that evaluates the Autopilot health of each server and passes the current
+ * Autopilot configuration to {@link Consensus}. This class is thread-safe and does no I/O while
+ * holding its lock.
  */
 public final class ServerHealthMonitor {
     private static final Duration INTERVAL = Duration.ofSeconds(2);
@@ -46,8 +47,10 @@ public final class ServerHealthMonitor {
     private record Health(boolean healthy, Instant since) {}
 
     /**
-     * @param initial what holds while no configuration was written
-     * @param clock of what is shown to people
+     * Creates a monitor.
+     *
+     * @param initial the configuration to use until one is written through the API
+     * @param clock the source of the reported {@code StableSince} timestamps
      */
     public ServerHealthMonitor(
             StateStore store,
@@ -62,7 +65,9 @@ public final class ServerHealthMonitor {
         this.clock = clock;
     }
 
-    /** The current configuration; its indexes are 0 if none was written. */
+    /**
+     * Returns the current Autopilot configuration. Its indexes are 0 if it has never been written.
+     */
     public AutopilotConfig config() {
         AutopilotConfig written = AutopilotTable.config(store.current());
         return written == null ? initial : written;

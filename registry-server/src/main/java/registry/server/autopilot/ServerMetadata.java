@@ -9,10 +9,11 @@ import java.util.TreeMap;
 import registry.rpc.membership.MembershipView;
 
 /**
- * A server's data in gossip, besides its address.
+ * The cluster membership metadata that a server publishes in gossip and on the RPC port.
  *
- * @param clusterId the cluster it takes part in; empty before
- * @param vote its bootstrap vote; {@link BootstrapVote#NONE} before
+ * @param clusterId the server's cluster, or an empty string until it has started Raft
+ * @param expect the server's {@code bootstrap_expect} setting, or 0 if it is not set
+ * @param vote the server's bootstrap vote, or {@link BootstrapVote#NONE} if it has not voted
  */
 public record ServerMetadata(String raftId, String clusterId, int expect, BootstrapVote vote) {
     private static final String RAFT_ID = MembershipView.RAFT_ID;
@@ -20,7 +21,10 @@ public record ServerMetadata(String raftId, String clusterId, int expect, Bootst
     private static final String EXPECT = "expect";
     private static final String VOTE = "founders";
 
-    /** The Raft IDs that found a cluster together. A server casts one vote in its disk's life. */
+    /**
+     * A vote to bootstrap a cluster with the given ID and initial voters. A server casts at most
+     * one vote per Raft ID.
+     */
     record BootstrapVote(String clusterId, List<String> founders) {
         static final BootstrapVote NONE = new BootstrapVote("", List.of());
 
@@ -39,13 +43,19 @@ public record ServerMetadata(String raftId, String clusterId, int expect, Bootst
         return facts;
     }
 
-    /** The facts of a member; empty for a client agent and before its first message. */
+    /**
+     * Returns a member's server metadata, or empty if the member is a client agent or has not
+     * published its Raft ID yet.
+     */
     static Optional<ServerMetadata> of(MembershipView.Peer member) {
         return Optional.of(of(member.facts()))
                 .filter(facts -> member.server() && !facts.raftId().isEmpty());
     }
 
-    /** Returns only the cluster that an unverified server names, or empty if it names none. */
+    /**
+     * Returns metadata that contains only the cluster ID of an unverified server, or empty if the
+     * server advertises no cluster.
+     */
     static Optional<ServerMetadata> unverified(MembershipView.Peer member) {
         return Optional.of(new ServerMetadata("", member.clusterId(), 0, BootstrapVote.NONE))
                 .filter(facts -> !facts.clusterId().isEmpty());

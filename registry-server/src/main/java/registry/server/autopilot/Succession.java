@@ -42,16 +42,18 @@ final class Succession {
     /** The time that the recovered server has to show that it is still a member of this cluster. */
     static final Duration CLAIM_TIMEOUT = Duration.ofSeconds(15);
 
-    /** The file that keeps a replaced server from starting, relative to the data directory. */
+    /** The file that prevents a replaced server from starting, relative to the data directory. */
     private static final String MARKER = "raft/replaced-by";
 
     private final Set<String> copies;
 
-    /** When each claiming cluster was first seen, by {@link System#nanoTime}. */
+    /** The {@link System#nanoTime} at which each claiming cluster was first seen. */
     private final Map<String, Long> firstSeen = new HashMap<>();
 
     /**
-     * @param copies the stored result of {@link #copies}
+     * Creates an instance with no pending claims.
+     *
+     * @param copies the result of {@link #copies} that was stored before the last restart
      */
     Succession(Set<String> copies) {
         this.copies = new TreeSet<>(copies);
@@ -77,7 +79,7 @@ final class Succession {
     }
 
     /**
-     * * Returns a server of the cluster that replaces this one, if there is such a cluster.
+     * Returns a server of the cluster that replaces this one, or empty if there is no such cluster.
      *
      * @param knownAddress returns the RPC address of a member of this cluster by its Raft ID
      */

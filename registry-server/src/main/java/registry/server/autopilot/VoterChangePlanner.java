@@ -17,18 +17,36 @@ import registry.rpc.membership.MembershipView.State;
 import registry.server.raft.MemberChange;
 
 /**
- * The next changes of members, as the leader decides them. A new server is a learner first, then a
- * voter. A server that left is removed. One that crashed stays a voter until a new server takes its
- * place: it may return, and the others may need it. Of an even number of voters a dead one is
- * removed without a replacement, because the others tolerate as many failures without it.
+ * The Autopilot rules by which the leader adds and removes servers. An instance is a snapshot of
+ * the leader's view, and {@link #next} returns the changes for the first rule that applies:
+ *
+ * <ol>
+ *   <li>A learner that is leaving or is no longer alive in gossip is removed.
+ *   <li>A voter that has left is removed.
+ *   <li>A dead voter is removed if the number of voters is even, because the removal does not
+ *       reduce the failure tolerance, or if it has been dead for {@code deadServerDelay}. At least
+ *       three voters, and at least {@code min_quorum}, always remain. Otherwise a dead voter stays
+ *       until it is replaced, because it may return and be needed for a quorum.
+ *   <li>A new server is added as a learner, so that it can catch up without delaying commits.
+ *   <li>A server that has returned with a wiped disk replaces its previous Raft ID as soon as it
+ *       has caught up.
+ *   <li>Any other learner is promoted after it has been caught up for the server stabilization
+ *       time. It replaces a dead voter if there is one. The promotion waits while a voter is
+ *       unresponsive but may yet recover.
+ * </ol>
+ *
+ * <p>A voter is <em>dead</em> if gossip does not report it as alive and it has not responded to the
+ * leader for 10 seconds or the server stabilization time, whichever is longer. No voter counts as
+ * dead if {@code cleanup_dead_servers} is disabled. Rules 2, 3 and 5 remove a voter only if the
+ * remaining responsive voters form a quorum.
  *
  * @param self the leader's Raft ID
- * @param aliveVoters those that answer the leader
- * @param leavers those that have told the leader that they leave
- * @param silent how long each voter has not answered this leader
- * @param ready those that answer and have caught up, with the time since they first did; an earlier
- *     vote would delay commits
- * @param deadServerDelay how long a voter must be dead before it is removed in any case
+ * @param aliveVoters the voters that respond to the leader
+ * @param leavers the servers that have notified the leader that they are leaving
+ * @param sinceLastContact the time since each voter last responded to this leader
+ * @param ready the responsive learners that have caught up, with the time since they first did so
+ * @param deadServerDelay the time without contact after which a dead voter is removed even without
+ *     a replacement
  */
 record VoterChangePlanner(
         String self,
@@ -40,18 +58,26 @@ record VoterChangePlanner(
         Map<String, Duration> ready,
         AutopilotConfig autopilot,
         Duration deadServerDelay) {
-    /** Longer than the restart of an agent. */
+    /**
+     * The minimum time without contact before a voter counts as dead. It is longer than an agent
+     * restart.
+     */
     private static final Duration LEAST_SILENCE = Duration.ofSeconds(10);
 
-    /** A dead voter that nobody replaces is never removed if fewer would remain. */
+    /**
+     * The minimum number of voters that must remain when a dead voter is removed without a
+     * replacement.
+     */
     private static final int LEAST_VOTERS = 3;
 
     record Candidate(MembershipView.Peer member, ServerMetadata facts) {}
 
     /**
-     * @param clusterId this cluster's ID; members of others are ignored
-     * @param isOf whether a Raft ID was created on a node of that name
-     * @return to be made one after the other; the next leader decides anew if one of them fails
+     * Returns the next changes, or an empty list if none are needed. The changes must be applied in
+     * order. If one fails, the leader discards the rest and plans again.
+     *
+     * @param clusterId the ID of this cluster; candidates from other clusters are ignored
+     * @param belongsToNode tests whether a Raft ID was generated on the node with a given name
      */
     List<MemberChange> next(
             Collection<Candidate> candidates, String clusterId, BiPredicate<String, String> isOf) {
@@ -67,7 +93,7 @@ record VoterChangePlanner(
                     || state != State.ALIVE
                             && state != State.FAILED
                             && !aliveVoters.contains(raftId)) {
-                leaving.add(raftId); // gossip alone takes no vote from a server that answers
+                leaving.add(raftId); // Gossip alone never removes a responsive voter.
             } else if (state == State.ALIVE) {
                 alive.add(raftId);
             }
@@ -110,8 +136,9 @@ record VoterChangePlanner(
                             ? List.of(remove)
                             : List.of(remove, new MemberChange.AddVoter(raftId));
                 }
-                // A new leader takes all servers for alive at first. If the dead one stayed beside
-                // its replacement, every quorum would count it.
+                // Wait until the previous Raft ID can be removed. A new leader initially considers
+                // all voters alive, and promoting the replacement now would leave a dead voter
+                // that counts toward every quorum.
                 continue;
             }
             if (!votes && isStable(raftId) && !isAnyMissing()) {
@@ -122,8 +149,9 @@ record VoterChangePlanner(
     }
 
     /**
-     * A newcomer takes the place of a dead voter, if there is one. It votes first, so that a dead
-     * voter that returns meanwhile finds a quorum that needs it no more than before.
+     * Returns the changes that promote a learner and remove a dead voter, if there is one. The
+     * promotion comes first, so that the cluster is no more dependent on the dead voter in between
+     * than it was before.
      */
     private List<MemberChange> join(String newcomer, List<String> dead) {
         List<MemberChange> changes = new ArrayList<>();
@@ -141,8 +169,9 @@ record VoterChangePlanner(
     }
 
     /**
-     * Whether it is still open if a voter is dead. A newcomer waits until then: if it voted beside
-     * the dead one, the next failure could cost the quorum.
+     * Returns whether a voter has become unresponsive too recently to count as dead. Promotions
+     * wait in that case, because adding a voter next to a dead one enlarges the quorum, and the
+     * next failure could cause an outage.
      */
     private boolean isAnyMissing() {
         return autopilot.cleanupDeadServers()
@@ -150,8 +179,8 @@ record VoterChangePlanner(
     }
 
     /**
-     * Voters that gossip has declared failed, and Raft has not heard for long; the longest silent
-     * first. None if they may not be removed.
+     * Returns the dead voters, starting with the one that has been unresponsive longest. The list
+     * is empty if {@code cleanup_dead_servers} is disabled.
      */
     private List<String> dead(Set<String> alive) {
         return silentVoters()
@@ -175,7 +204,9 @@ record VoterChangePlanner(
                 && silence.compareTo(autopilot.serverStabilizationTime()) >= 0;
     }
 
-    /** The voter that the same node was before it lost its disk. */
+    /**
+     * Returns the voter that represented the same node before its disk was wiped, if there is one.
+     */
     private Optional<String> past(
             Candidate present, Set<String> alive, BiPredicate<String, String> isOf) {
         return voters.stream()
@@ -184,7 +215,7 @@ record VoterChangePlanner(
                 .findFirst();
     }
 
-    /** True when the other voters that answer the leader are a quorum of the remaining ones. */
+    /** Returns whether the responsive voters would still form a quorum after a voter is removed. */
     boolean canDoWithout(String voter) {
         Set<String> remaining = new HashSet<>(voters);
         remaining.remove(voter);

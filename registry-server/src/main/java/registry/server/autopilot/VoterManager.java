@@ -30,19 +30,28 @@ import registry.server.raft.RaftStorage;
 import registry.server.state.FeatureLevels;
 
 /**
- * Changes the members of the group, as its leader, by the rules of {@link VoterChangePlanner}, and
- * hands leadership to another voter: by an operator's wish, or before this server leaves.
+ * The component that applies the decisions of {@link VoterChangePlanner} on the leader. It also
+ * transfers leadership when an operator requests it, before this server leaves, and when the
+ * leader's disk is stalled or its RPC port is unreachable.
  */
 final class VoterManager {
     private static final long LEAVE_SECONDS = 5;
 
-    /** The fact that names the voters to which a server has no connection, by Raft ID. */
+    /**
+     * The metadata key that lists the Raft IDs of the voters to which a server has no connection.
+     */
     static final String UNREACHED = "unreached";
 
-    /** How long no voter may reach a leader's port before another server leads. */
+    /**
+     * The time without an incoming connection from any voter after which the leader transfers
+     * leadership.
+     */
     private static final long UNREACHED_SECONDS = 10;
 
-    /** What another server can't mend either is not tried all the time. */
+    /**
+     * The minimum interval between leadership transfers due to unreachability, because a transfer
+     * may not fix the problem.
+     */
     private static final long AGAIN_SECONDS = 300;
 
     private static final Logger log = LoggerFactory.getLogger(VoterManager.class);
@@ -60,10 +69,16 @@ final class VoterManager {
 
     private volatile AutopilotConfig autopilot;
 
-    /** When each learner had first caught up with this leader; for the thread {@code cluster}. */
+    /**
+     * The {@link System#nanoTime} at which each learner first caught up with this leader. Used only
+     * by the {@code cluster} thread.
+     */
     private final Map<String, Long> readySince = new HashMap<>();
 
-    /** When this leader may hand over because nobody reaches it; for the thread {@code cluster}. */
+    /**
+     * The earliest {@link System#nanoTime} for a leadership transfer due to unreachability. Used
+     * only by the {@code cluster} thread.
+     */
     private long handOverAt = System.nanoTime();
 
     /** The last log index at the previous call of {@link #transferIfDiskStalled}. */
@@ -85,7 +100,10 @@ final class VoterManager {
         autopilot = config;
     }
 
-    /** Another server leads: if this one does again, newcomers have to be healthy anew. */
+    /**
+     * Resets the leader state while this server is a follower. If it becomes the leader again, the
+     * stabilization time of each learner starts over.
+     */
     void follow() {
         keepFor(UNREACHED_SECONDS);
         readySince.clear();
@@ -98,15 +116,17 @@ final class VoterManager {
     }
 
     /**
-     * Nobody else can write while no server reaches the leader's port, as behind a firewall.
-     * Another server leads then, if it reaches a quorum without this one.
+     * Transfers leadership if no voter can connect to this leader, for example because of a
+     * firewall. Other servers cannot forward writes in that case. The new leader must be able to
+     * reach a quorum without this server.
      */
     private void handOverIfUnreached(JraftNode leading) {
         if (!leading.members().votersWithIncomingConnection().isEmpty()) {
             keepFor(UNREACHED_SECONDS);
         } else if (System.nanoTime() - handOverAt > 0
                 && transferToSome(leading, other -> reachesQuorum(other, ids(leading, true)))) {
-            log.warn("no server reaches the port of this leader, another one takes over");
+            log.warn(
+                    "transferring leadership because no voter can connect to this server's RPC port");
             keepFor(AGAIN_SECONDS);
         }
     }
@@ -169,7 +189,7 @@ final class VoterManager {
         }
     }
 
-    /** See {@link registry.server.raft.Consensus#withoutNewMembers}. */
+    /** Runs an action as described in {@link Consensus#withoutNewMembers}. */
     void withoutNewMembers(Runnable action) {
         membershipLock.lock();
         try {
@@ -181,7 +201,8 @@ final class VoterManager {
 
     private boolean changeMembers(JraftNode leading) {
         long now = System.nanoTime();
-        // A learner that gossip misses is removed: who is here still has been healthy all along.
+        // A learner that fails in gossip is removed from the configuration, so the remaining
+        // learners have been alive since they caught up.
         readySince.keySet().retainAll(ids(leading, false));
         Map<String, Duration> readyFor = new HashMap<>();
         for (String learner : leading.members().readyLearners()) {
@@ -193,12 +214,13 @@ final class VoterManager {
                 group.next(
                         candidates(leading, group), disk.clusterId(), RaftStorage::belongsToNode);
         for (MemberChange change : changes) {
+            log.debug("changing Raft configuration: change={}", change);
             if (change instanceof MemberChange.AddVoter promoted) {
                 leading.members().change(new MemberChange.RemoveLearner(promoted.raftId()));
             }
             leading.members().change(change);
             log.info(
-                    "member changed: change={} node={} silent={}",
+                    "Raft configuration changed: change={} node={} last_contact={}",
                     change,
                     directory.named(change.raftId()).node(),
                     group.silent().getOrDefault(change.raftId(), Duration.ZERO));
@@ -206,7 +228,10 @@ final class VoterManager {
         return !changes.isEmpty();
     }
 
-    /** Leaves out newcomers that are known only from gossip, and non-voters that are too old. */
+    /**
+     * Returns the candidates for the planner, omitting new servers that are known only from gossip
+     * and non-voters whose feature level is too low.
+     */
     private List<VoterChangePlanner.Candidate> candidates(
             JraftNode leading, VoterChangePlanner group) {
         int required = requiredFeatureLevel.getAsInt();
@@ -217,7 +242,7 @@ final class VoterManager {
                         return true;
                     }
                     OptionalInt level = leading.members().featureLevel(raftId);
-                    // A learner stays while it reconnects.
+                    // Keep a learner whose level is unknown because it is reconnecting.
                     return group.learners().contains(raftId)
                             ? level.orElse(required) >= required
                             : directory.isVerified(raftId)
@@ -229,7 +254,7 @@ final class VoterManager {
     void remove(JraftNode leading, String raftId) {
         if (!group(leading, Map.of()).canDoWithout(raftId)) {
             throw ApiException.refused(
-                    "the remaining servers that answer are no quorum without it");
+                    "cannot remove the server: the remaining responsive voters would not form a quorum");
         }
         leading.members().change(new MemberChange.RemoveVoter(raftId));
     }
@@ -254,10 +279,10 @@ final class VoterManager {
                 .collect(Collectors.toSet());
     }
 
-    /** {@code id} may be a raft id, too; see {@link Consensus#transferLeadership}. */
+    /** Transfers leadership as described in {@link Consensus#transferLeadership}. */
     void transfer(JraftNode leading, String id) {
         if (id.equals(directory.named(disk.raftId()).id()) || id.equals(disk.raftId())) {
-            throw ApiException.refused("server \"%s\" leads already", id);
+            throw ApiException.refused("server \"%s\" is already the leader", id);
         }
         String to = "";
         for (Peer peer : leading.members().peers()) {
@@ -266,15 +291,15 @@ final class VoterManager {
             }
         }
         if (to.isEmpty() && !id.isEmpty()) {
-            throw ApiException.refused("no voter has the id \"%s\"", id);
+            throw ApiException.refused("no voter has the ID \"%s\"", id);
         }
         if (leading.members().aliveVoters().size() < 2) {
-            throw ApiException.refused("no other voter answers");
+            throw ApiException.refused("cannot transfer leadership: no other voter is responding");
         }
         leading.transferLeadership(to);
         await(() -> anotherLeads(leading));
         if (!anotherLeads(leading)) {
-            throw ApiException.refused("the other server did not take over in time");
+            throw ApiException.refused("timed out waiting for the leadership transfer to complete");
         }
     }
 
@@ -284,21 +309,28 @@ final class VoterManager {
         }
         await(() -> {
             if (leading.isLeader()) {
-                // Refused while another member change runs or the other server is behind: tries
-                // again later.
+                // JRaft rejects the transfer during a membership change, so keep retrying until
+                // the timeout.
                 transferToSome(leading, _ -> true);
             }
             return anotherLeads(leading);
         });
     }
 
-    /** While it hands over, this server is no leader any more and names itself as such. */
+    /**
+     * Returns whether another server has become the leader. Checking {@code isLeader} is not
+     * enough: during a transfer it returns false while this server still reports itself as the
+     * leader.
+     */
     private boolean anotherLeads(JraftNode here) {
         String leader = here.members().leaderId();
         return !here.isLeader() && !leader.isEmpty() && !leader.equals(disk.raftId());
     }
 
-    /** False when no voter that answers is fit for it. */
+    /**
+     * Starts a leadership transfer to a responsive, healthy voter that matches the predicate.
+     * Returns false if no transfer could be started.
+     */
     private boolean transferToSome(JraftNode leading, Predicate<String> fit) {
         Set<String> others = new TreeSet<>(leading.members().aliveVoters());
         others.remove(disk.raftId());
@@ -313,7 +345,7 @@ final class VoterManager {
                 leading.transferLeadership(other);
                 return true;
             } catch (ApiException refused) {
-                // Another server may be nearer.
+                // Try the next voter.
             }
         }
         return false;

@@ -1,4 +1,7 @@
-/** How servers find each other, found a cluster once, and keep its voters right. */
+/**
+ * Server discovery, cluster bootstrap, outage recovery and Autopilot's management of the Raft
+ * voters.
+ */
 @NullMarked
 package registry.server.autopilot;
 

@@ -34,8 +34,8 @@ import registry.server.rpc.ServerRoute;
 import registry.server.state.State;
 
 /**
- * {@code /v1/operator}: the servers' own group, as an operator sees and changes it. Source: Consul
- * 1.9.8
+ * The {@code /v1/operator} endpoints for Raft peers, Autopilot and usage. The behavior follows
+ * Consul 1.9.8.
  */
 public record OperatorEndpoint(
         Proposer proposer,
@@ -46,7 +46,10 @@ public record OperatorEndpoint(
     private static final String AUTOPILOT = "/v1/operator/autopilot/";
     private static final String RAFT = "/v1/operator/raft/";
 
-    /** The Raft configuration. With {@code ?stale}, an agent responds from its own knowledge. */
+    /**
+     * The route that returns the Raft configuration. With {@code ?stale}, the agent responds from
+     * its local view.
+     */
     public static final ServerRoute<OperatorEndpoint> RAFT_CONFIGURATION =
             ServerRoute.leaderQuery("GET", RAFT + "configuration", OperatorEndpoint::servers)
                     .with(RouteFlag.AGENT_HANDLER);
@@ -93,8 +96,11 @@ public record OperatorEndpoint(
     }
 
     /**
-     * Refuses to remove a server that is alive: it would be taken in again at once. A wiped server
-     * has the node id and the address of what it was, so of several the silent one is meant.
+     * Removes a voter by ID or address. A live server is rejected, because Autopilot would add it
+     * again immediately.
+     *
+     * <p>A server whose disk was wiped can share its node ID and address with its previous Raft ID.
+     * If several peers match, an unresponsive one is therefore preferred.
      */
     ApiResponse removePeer(State state, Authorizer caller, ServerRequest request) {
         String id = request.first("id");
@@ -128,7 +134,8 @@ public record OperatorEndpoint(
                         .orElse(named.getFirst());
         if (peer.responsive() && isAlive(peer)) {
             throw ApiException.refused(
-                    "server \"%s\" is alive and would be taken in again: run \"leave\" on it",
+                    "server \"%s\" is alive and would be added again; run \"registry "
+                            + "leave\" on that server instead",
                     peer.peer().node());
         }
         consensus.removeVoter(peer.raftId());
@@ -146,13 +153,16 @@ public record OperatorEndpoint(
         return ApiResponse.json(request, Map.of("Success", true));
     }
 
-    /** How much the catalogue holds. Later versions of Consul have it. */
+    /**
+     * Returns the number of nodes, services and instances in the catalog. Consul added this
+     * endpoint after version 1.9.
+     */
     ApiResponse usage(State state, Authorizer caller, ServerRequest request) {
         require(caller, AccessLevel.READ);
         ObjectNode counts = Json.mapper().valueToTree(UiEndpoint.count(state));
         counts.remove("KvEntries");
         counts.putObject("ConnectServiceInstances");
-        // Without the servers' own service.
+        // The built-in consul service is not billable.
         int own = CatalogTable.instancesOf(state, "consul").size();
         counts.put("BillableServiceInstances", counts.path("ServiceInstances").asInt() - own);
         return ApiResponse.json(
@@ -195,7 +205,9 @@ public record OperatorEndpoint(
         AutopilotConfig config = body.record(AutopilotConfig.class);
         if (config.lastContactThreshold().isNegative()
                 || config.serverStabilizationTime().isNegative()) {
-            throw ApiException.badRequest("Bad request: a negative time");
+            throw ApiException.badRequest(
+                    "Bad request: LastContactThreshold and ServerStabilizationTime must not"
+                            + " be negative");
         }
         return config;
     }

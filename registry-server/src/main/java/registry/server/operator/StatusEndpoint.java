@@ -6,18 +6,19 @@ import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ServerRoute;
 
 /**
- * Reports the leader and the voters to agents in other datacenters, for {@code /v1/status?dc=}.
+ * The endpoint that reports the leader and the voters to agents in other datacenters, for {@code
+ * /v1/status?dc=}.
  *
  * @param server the server in this process
  */
 public record StatusEndpoint(ServerClient server) {
-    /** Returns the leader's RPC address. */
+    /** The route that returns the leader's RPC address. */
     public static final ServerRoute<StatusEndpoint> LEADER =
             ServerRoute.query(
                     "Status.Leader",
                     (endpoint, _) -> ReadPlan.now((_, _) -> endpoint.server.leader()));
 
-    /** Returns the RPC addresses of the voters. */
+    /** The route that returns the RPC addresses of the voters. */
     public static final ServerRoute<StatusEndpoint> PEERS =
             ServerRoute.query(
                     "Status.Peers",

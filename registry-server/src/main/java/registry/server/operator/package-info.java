@@ -1,4 +1,4 @@
-/** What an operator sees and changes of the servers' own group: its voters, and autopilot. */
+/** The operator and status endpoints, which expose the Raft configuration and Autopilot. */
 @NullMarked
 package registry.server.operator;
 

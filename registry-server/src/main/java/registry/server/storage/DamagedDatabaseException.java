@@ -3,8 +3,8 @@ package registry.server.storage;
 import java.io.IOException;
 
 /**
- * The database has lost acknowledged data, or can't be read. The message names the damage; nothing
- * was changed.
+ * An exception indicating that the database is unreadable or has lost acknowledged writes. The
+ * message describes the damage. No repair has been attempted.
  */
 public final class DamagedDatabaseException extends IOException {
     private static final long serialVersionUID = 1L;

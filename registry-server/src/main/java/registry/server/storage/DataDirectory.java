@@ -20,14 +20,14 @@ import registry.common.os.DurableFiles;
 import registry.common.os.PrivateFiles;
 
 /**
- * A node's data directory: held by one process at a time, of a layout that this program reads, and
- * durable from its first second: every directory that had to be made is synced into its parent.
+ * A node's data directory, locked for exclusive use by this process. Opening it verifies the format
+ * version and syncs each newly created directory into its parent.
  */
 public final class DataDirectory implements AutoCloseable {
-    /** Version of the layout: files, column families, keys. */
+    /** The version of the on-disk layout, which covers files, column families and keys. */
     private static final String FORMAT = "1";
 
-    /** Holds a whole database that is to be put in the place of a damaged one. */
+    /** The subdirectory that holds a complete database while it replaces a damaged one. */
     private static final String REPLACEMENT = "replacement";
 
     private final Path path;
@@ -39,9 +39,9 @@ public final class DataDirectory implements AutoCloseable {
     }
 
     /**
-     * Makes and locks the directory.
+     * Creates the directory if necessary and locks it.
      *
-     * @throws IOException when another process holds it, or a program of another layout wrote it
+     * @throws IOException if another process holds the lock or the format version is not supported
      */
     public static DataDirectory open(Path path) throws IOException {
         Path dataDir = path.toAbsolutePath().normalize();
@@ -67,11 +67,12 @@ public final class DataDirectory implements AutoCloseable {
     }
 
     /**
-     * Sets the database and a server's snapshots aside, and puts another data directory's database
-     * in their place; what else that directory has is removed. After a crash in the middle the next
-     * {@link #open} completes it.
+     * Replaces the database with the one from another data directory. The old database and
+     * snapshots are moved to a {@code damaged-*} subdirectory, and the rest of the other directory
+     * is deleted. If the process crashes after the old database has been moved, the next {@link
+     * #open} completes the replacement.
      *
-     * @return where the old files are now
+     * @return the directory that contains the old files
      */
     public Path replaceDatabase(Path by) throws IOException {
         Files.move(by, path.resolve(REPLACEMENT), StandardCopyOption.ATOMIC_MOVE);
@@ -111,7 +112,7 @@ public final class DataDirectory implements AutoCloseable {
 
     @Override
     public void close() {
-        // The lock ends with the process at the latest.
+        // Errors can be ignored, because the lock is released when the process exits.
         IOUtils.closeQuietly(lockFile);
     }
 
@@ -128,7 +129,7 @@ public final class DataDirectory implements AutoCloseable {
             channel.close();
             String user = holder.isEmpty() ? "another process" : "process " + holder;
             throw new IOException(
-                    "the data directory \"%s\" is in use by %s; each node needs a directory of its own"
+                    "the data directory \"%s\" is in use by %s; each node needs its own data directory"
                             .formatted(dataDir, user));
         }
         channel.truncate(0);
@@ -154,7 +155,8 @@ public final class DataDirectory implements AutoCloseable {
         String found = Files.readString(format).strip();
         if (!found.equals(FORMAT)) {
             throw new IOException(
-                    "\"%s\" says \"%s\", this program reads format %s; nothing was changed"
+                    ("unsupported data directory format: \"%s\" contains \"%s\", but this "
+                                    + "version supports only format %s; no data was modified")
                             .formatted(format, found, FORMAT));
         }
     }

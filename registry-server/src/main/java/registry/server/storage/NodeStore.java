@@ -40,25 +40,33 @@ import registry.common.os.DiskIo;
 import registry.common.util.ByteArrays;
 
 /**
- * The one RocksDB of a node, with a column family per owner. A batch over several families is
- * atomic. Safe for any thread. A failed write stops the process, because nothing may be
- * acknowledged after it.
+ * The node's RocksDB database, with one column family per kind of data. A batch is atomic across
+ * column families. A failed write halts the process, because no later write could safely be
+ * acknowledged. This class is thread-safe.
  *
- * <p>All families share one write-ahead log. A synced write also makes all earlier unsynced writes
- * durable. {@link WalSyncMarker} distinguishes an incomplete tail of the log, which RocksDB cuts
- * off, from damage to acknowledged data.
+ * <p>All column families share one write-ahead log (WAL), so a synced write also makes all earlier
+ * unsynced writes durable. {@link WalSyncMarker} distinguishes an incomplete WAL tail, which
+ * RocksDB discards, from the loss of acknowledged writes.
  */
 public class NodeStore implements AutoCloseable {
-    /** Family of the agent: node id, own definitions, last results. */
+    /**
+     * The column family for agent state: the node ID, local service and check definitions, and the
+     * latest check results.
+     */
     public static final String LOCAL = "local";
 
-    /** Families of a server: the log by index, and term, vote, raft id, cluster id. */
+    /** The column family for a server's Raft log, keyed by index. */
     public static final String LOG = "log";
 
+    /**
+     * The column family for a server's Raft metadata, such as its term, vote, Raft ID and cluster
+     * ID.
+     */
     public static final String META = "meta";
+
     private static final List<String> FAMILIES = List.of("default", LOCAL, LOG, META);
 
-    /** An empty row: writing it syncs everything written before. */
+    /** The key of an empty row that is written to force an fsync of all earlier writes. */
     private static final byte[] SYNC_ROW = utf8("sync");
 
     /** The duration of a single write after which the disk is considered stalled. */
@@ -68,7 +76,7 @@ public class NodeStore implements AutoCloseable {
     private static final long LOG_MEMTABLE_BYTES = 4 << 20;
     private static final long SMALL_MEMTABLE_BYTES = 1 << 20;
 
-    /** All of it is read again at the next start, so it is kept small. */
+    /** The WAL size limit, which is small because the entire WAL is replayed at startup. */
     private static final long MAX_WAL_BYTES = 16 << 20;
 
     private final DataDirectory directory;
@@ -83,10 +91,13 @@ public class NodeStore implements AutoCloseable {
     private final WalSyncMarker syncedSequence;
     private final RowBackups copies;
 
-    /** Held during writes: a late write while the agent stops must not use the closed database. */
+    /**
+     * The lock that prevents use of the database after it is closed. Operations hold the read lock,
+     * and {@link #close} takes the write lock.
+     */
     private final ReentrantReadWriteLock life = new ReentrantReadWriteLock();
 
-    /** Held by the one that syncs for all who wait in {@link #syncTo}. */
+    /** The lock that lets concurrent callers of {@link #syncTo} share one fsync. */
     private final ReentrantLock syncing = new ReentrantLock();
 
     /** The {@link System#nanoTime} at which each running write started. */
@@ -95,7 +106,10 @@ public class NodeStore implements AutoCloseable {
     // Guarded by the read-write lock above, which @GuardedBy cannot express.
     private boolean closed;
 
-    /** Extended only by tests, which replace the disk below {@link #commit}. */
+    /**
+     * Opens the database. Package-private so that tests can override {@link #commit} to simulate
+     * disk failures.
+     */
     NodeStore(DataDirectory directory) throws IOException {
         this.directory = directory;
         Path database = directory.database();
@@ -107,7 +121,8 @@ public class NodeStore implements AutoCloseable {
         List<ColumnFamilyHandle> handles = new ArrayList<>();
         @Nullable RocksDB opened = null;
         try {
-            // The power may have gone while the families were made, before anything was written.
+            // An empty database may lack column families if power was lost while it was being
+            // created.
             if (isWritten(database)) {
                 requireFamilies(database);
             }
@@ -117,7 +132,7 @@ public class NodeStore implements AutoCloseable {
             long missing = syncedSequence.last() - opened.getLatestSequenceNumber();
             if (missing > 0) {
                 throw new DamagedDatabaseException(
-                        "\"%s\" lacks the last %d writes that were acknowledged"
+                        "the database in \"%s\" is missing the last %d acknowledged writes"
                                 .formatted(database, missing));
             }
         } catch (RocksDBException | IOException e) {
@@ -136,8 +151,9 @@ public class NodeStore implements AutoCloseable {
     }
 
     /**
-     * Whether there is a database with any row. Syncs its log: after a mere crash the last bytes
-     * may be in the page cache only, and a later synced write goes to another file.
+     * Returns whether the database contains any data, and syncs its WAL files. After a process
+     * crash, the end of the WAL may exist only in the page cache, and later synced writes go to a
+     * different file.
      */
     private static boolean isWritten(Path database) throws IOException {
         Path current = database.resolve("CURRENT");
@@ -158,7 +174,10 @@ public class NodeStore implements AutoCloseable {
         return written;
     }
 
-    /** RocksDB would create families again that a damaged manifest no longer lists. */
+    /**
+     * Verifies that all column families exist. RocksDB would silently recreate any that are missing
+     * from a damaged manifest.
+     */
     private static void requireFamilies(Path database)
             throws RocksDBException, DamagedDatabaseException {
         try (var options = new Options()) {
@@ -169,7 +188,7 @@ public class NodeStore implements AutoCloseable {
             for (String name : FAMILIES) {
                 if (!found.contains(name)) {
                     throw new DamagedDatabaseException(
-                            "the database in \"%s\" lacks its family \"%s\""
+                            "the database in \"%s\" is missing column family \"%s\""
                                     .formatted(database, name));
                 }
             }
@@ -179,7 +198,7 @@ public class NodeStore implements AutoCloseable {
     /** Distinguishes damage from temporary errors, such as a full disk or a missing permission. */
     private static IOException reason(Path database, RocksDBException e) {
         String why =
-                "the database in \"%s\" can't be opened: %s".formatted(database, e.getMessage());
+                "failed to open the database in \"%s\": %s".formatted(database, e.getMessage());
         Status status = e.getStatus();
         boolean damaged =
                 status != null && status.getCode() == Status.Code.Corruption
@@ -188,12 +207,12 @@ public class NodeStore implements AutoCloseable {
     }
 
     /**
-     * Opens or creates the database below {@code dataDir}, durably: its files and directories
-     * survive a power cut from now on.
+     * Opens or creates the database in {@code dataDir}, and syncs its directories so that it
+     * survives a power failure.
      *
-     * @throws DamagedDatabaseException when it lacks acknowledged writes, or can't be read
-     * @throws IOException with the reason: another process holds the directory, a newer program
-     *     wrote it
+     * @throws DamagedDatabaseException if the database is corrupt or has lost acknowledged writes
+     * @throws IOException if another process holds the directory lock, the format is not supported,
+     *     or another I/O error occurs
      */
     public static NodeStore open(Path dataDir) throws IOException {
         RocksDB.loadLibrary();
@@ -211,24 +230,25 @@ public class NodeStore implements AutoCloseable {
     private ColumnFamilyOptions familyOptions(long memtableBytes) {
         return new ColumnFamilyOptions()
                 .setWriteBufferSize(memtableBytes)
-                // What is here is short-lived: the log goes with the next snapshots. Besides,
-                // files of one compression that do not overlap move down without being rewritten.
+                // Compression is not worthwhile, because log entries are deleted after the next
+                // snapshots. Using the same setting on all levels also lets RocksDB move
+                // non-overlapping files down without rewriting them.
                 .setCompressionType(CompressionType.NO_COMPRESSION)
                 .setTableFormatConfig(new BlockBasedTableConfig().setBlockCache(cache));
     }
 
     private static DBOptions databaseOptions() {
         var verified = new Properties();
-        // Finds a manifest that was cut. There is no setter for it.
+        // This option detects a truncated manifest. The Java API has no setter for it.
         verified.setProperty("track_and_verify_wals_in_manifest", "true");
         return DBOptions.getDBOptionsFromProps(verified)
                 .setCreateIfMissing(true)
                 .setCreateMissingColumnFamilies(true)
                 .setMaxTotalWalSize(MAX_WAL_BYTES)
-                // A recycled log file would hold old records behind its end.
+                // A recycled WAL file would contain stale records after its last valid record.
                 .setRecycleLogFileNum(0)
                 .setWalRecoveryMode(WALRecoveryMode.PointInTimeRecovery)
-                // Otherwise each start would write every family's memtable into a new file.
+                // Without this option, every startup would flush each memtable to a new file.
                 .setAvoidFlushDuringRecovery(true)
                 .setInfoLogLevel(InfoLogLevel.WARN_LEVEL)
                 .setMaxLogFileSize(1 << 20)
@@ -244,25 +264,25 @@ public class NodeStore implements AutoCloseable {
     }
 
     /**
-     * Copies of important rows that survive damage to the database. The writer of such a row also
-     * writes its copy.
+     * Returns the backups of important rows, which survive damage to the database. Code that writes
+     * such a row must also write its backup.
      */
     public RowBackups copies() {
         return copies;
     }
 
-    /** The handle of one of the families named here; owned by this store. */
+    /** Returns the handle of a column family. The caller must not close it. */
     public ColumnFamilyHandle family(String name) {
         ColumnFamilyHandle handle = families.get(name);
         if (handle == null) {
-            throw new IllegalArgumentException("no column family \"" + name + "\"");
+            throw new IllegalArgumentException("unknown column family \"" + name + "\"");
         }
         return handle;
     }
 
     /**
-     * Writes the batch; with {@code sync} it is on disk when this returns. A failure halts the
-     * process.
+     * Writes a batch atomically. If {@code sync} is true, blocks until the batch is on disk. A
+     * failure halts the process.
      */
     public void write(WriteBatch batch, boolean sync) {
         runningWrites.put(Thread.currentThread(), System.nanoTime());
@@ -281,7 +301,7 @@ public class NodeStore implements AutoCloseable {
         return runningWrites.values().stream().anyMatch(start -> now - start > STALL_TIMEOUT_NANOS);
     }
 
-    /** Where every write goes to disk. */
+    /** Writes a batch to RocksDB. All writes go through this method. */
     void commit(WriteBatch batch, boolean sync) throws RocksDBException {
         enter();
         try {
@@ -306,14 +326,14 @@ public class NodeStore implements AutoCloseable {
         }
     }
 
-    /** A mark behind all writes that have returned: {@link #syncTo} makes them durable. */
+    /** Returns a sequence number that covers all completed writes, for use with {@link #syncTo}. */
     public long mark() {
         return db.getLatestSequenceNumber();
     }
 
     /**
-     * Returns when everything written before the mark is on disk. Free when a synced write of
-     * anybody came after it; else callers that wait together share one. A failure halts the
+     * Blocks until all writes up to a {@link #mark} are on disk. Returns immediately if a later
+     * write has already been synced. Concurrent callers share one fsync. A failure halts the
      * process.
      */
     public void syncTo(long mark) {
@@ -338,7 +358,7 @@ public class NodeStore implements AutoCloseable {
         void addTo(WriteBatch batch) throws RocksDBException;
     }
 
-    /** Does all of the change or nothing; see {@link #write(WriteBatch, boolean)}. */
+    /** Writes a change atomically, like {@link #write(WriteBatch, boolean)}. */
     public void write(Change change, boolean sync) {
         enter();
         try (var batch = new WriteBatch()) {
@@ -363,14 +383,17 @@ public class NodeStore implements AutoCloseable {
         }
     }
 
-    /** Hands out key and value of each row whose key begins with the prefix, in their order. */
+    /**
+     * Passes the key and value of each row whose key starts with the prefix to the consumer, in key
+     * order.
+     */
     public void scan(String family, byte[] prefix, BiConsumer<byte[], byte[]> row) {
         enter();
         try (RocksIterator rows = db.newIterator(family(family))) {
             for (rows.seek(prefix); rows.isValid() && startsWith(rows.key(), prefix); rows.next()) {
                 row.accept(rows.key(), rows.value());
             }
-            // What can't be read must not count as absent.
+            // Check for errors, so that unreadable rows are not mistaken for absent rows.
             rows.status();
         } catch (RocksDBException e) {
             throw halt("read", e);
@@ -380,20 +403,22 @@ public class NodeStore implements AutoCloseable {
     }
 
     /**
-     * After a failed write nothing may be acknowledged: the only safe state is the one that a
-     * restart finds on disk.
+     * Reports a database failure and halts the process with exit code 3. After a failure, only the
+     * state that a restart recovers from disk can be trusted.
      *
-     * @param what what can't be done with the database, as in "written"
+     * @param operation the failed operation as a past participle: {@code "read"} or {@code
+     *     "written"}
      */
     public RuntimeException halt(String what, RocksDBException e) {
         System.err.println(
-                "==> the database in \"%s\" can't be %s: %s; stopping at once, nothing unwritten was acknowledged"
+                ("==> the database in \"%s\" cannot be %s: %s; stopping immediately, no "
+                                + "unwritten data was acknowledged")
                         .formatted(directory.database(), what, e.getMessage()));
         stop(3);
         return new IllegalStateException(e);
     }
 
-    /** Ends the process at once: what is on disk is all that may be built on. */
+    /** Flushes the log output and halts the process without running shutdown hooks. */
     public void stop(int exitCode) {
         AsyncLogStream.awaitWritten();
         Runtime.getRuntime().halt(exitCode);

@@ -25,21 +25,24 @@ import registry.common.os.PrivateFiles;
 import registry.common.util.ByteArrays;
 
 /**
- * Copies of the few rows that no other node has, in a file beside the database, so that damage to
- * the database does not lose them. A power cut may lose the copies written since the last {@link
- * #sync}. Thread-safe.
+ * Backups of the few rows that cannot be restored from another node. They are stored in a file
+ * outside the database, so that they survive damage to it. A power failure may lose the backups
+ * written since the last {@link #sync}. This class is thread-safe.
  *
- * <p>The file is a log: the last record of a row counts. A record is the length of the rest (4
- * bytes), the crc32c of what follows (4), the length of the name (4), the name, and the value. The
- * name is that of the family, a slash and the key. The length of the name is negative when the row
- * is gone.
+ * <p>The file is an append-only log in which the last record of a row wins. A record consists of
+ * the length of the remainder (4 bytes), a CRC32C of the following fields (4 bytes), the name
+ * length (4 bytes), the name and the value. The name is {@code family/key}. A negative name length
+ * marks a deleted row.
  */
 public final class RowBackups implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(RowBackups.class);
 
     private static final int HEAD = 8;
 
-    /** The log is written anew when it is longer than twice its rows and this. */
+    /**
+     * The number of bytes by which the file may exceed twice the size of its live rows before it is
+     * compacted.
+     */
     private static final long MAX_GROWTH = 1 << 20;
 
     public record Row(String family, byte[] key, byte[] value) {}
@@ -63,7 +66,10 @@ public final class RowBackups implements AutoCloseable {
         this.file = directory.resolve("local-rows");
     }
 
-    /** Keeps a copy of the row; without a value the row is gone, and its copy goes too. */
+    /**
+     * Backs up a row, or deletes its backup if the value is null. A failure is logged and not
+     * thrown.
+     */
     public void keep(String family, byte[] key, byte @Nullable [] value) {
         keep(name(family, key), value);
     }
@@ -75,13 +81,16 @@ public final class RowBackups implements AutoCloseable {
             to.write(record);
             size += record.length;
         } catch (IOException e) {
-            log.warn("a copy of a row can't be kept: file={} error={}", file, e);
-            // The next one finds a part of a record, and writes the log anew.
+            log.warn("failed to write row backup: file={} error={}", file, e);
+            // The next write reopens the file and rewrites it if it ends in a partial record.
             close();
         }
     }
 
-    /** Makes all copies written so far durable. Logs a failure, because copies are optional. */
+    /**
+     * Makes all backups written so far durable. A failure is only logged, because backups are best
+     * effort.
+     */
     public synchronized void sync() {
         if (out == null) {
             return;
@@ -91,17 +100,20 @@ public final class RowBackups implements AutoCloseable {
             DurableFiles.syncDirectory(directory);
             DurableFiles.syncDirectory(dataDir);
         } catch (IOException e) {
-            log.warn("failed to sync row copies: file={} error={}", file, e.toString());
+            log.warn("failed to sync row backups: file={} error={}", file, e.toString());
         }
     }
 
-    /** Makes the copies of a family equal to these rows, after a crash. */
+    /**
+     * Replaces the backups of a column family with the given rows. Used at startup, because a crash
+     * can leave the backups out of date.
+     */
     public synchronized void keepOnly(String family, List<Row> rows) {
         Map<String, byte[]> others = new LinkedHashMap<>();
         try {
             readInto(others);
         } catch (IOException e) {
-            log.warn("copies of rows can't be read: directory={} error={}", directory, e);
+            log.warn("failed to read row backups: directory={} error={}", directory, e);
         }
         for (Row row : rows) {
             String name = name(family, row.key());
@@ -116,7 +128,7 @@ public final class RowBackups implements AutoCloseable {
         }
     }
 
-    /** All copies that are whole. */
+    /** Returns all intact row backups. */
     public List<Row> read() throws IOException {
         Map<String, byte[]> copies = new LinkedHashMap<>();
         readInto(copies);
@@ -147,7 +159,10 @@ public final class RowBackups implements AutoCloseable {
         return out;
     }
 
-    /** Answers whether the log can be continued as it is. */
+    /**
+     * Reads all intact records into the map. Returns false if any record is damaged, in which case
+     * the file must be rewritten before it is appended to.
+     */
     private boolean readInto(Map<String, byte[]> copies) throws IOException {
         boolean usable = true;
         ByteBuffer in =
@@ -162,10 +177,13 @@ public final class RowBackups implements AutoCloseable {
         return usable;
     }
 
-    /** Takes up one record without its length; false when it is damaged. */
+    /**
+     * Applies one record, without its length prefix, to the map. Returns false if the record is
+     * damaged.
+     */
     private boolean take(ByteBuffer in, Map<String, byte[]> copies) {
         if (in.remaining() < HEAD || in.getInt() != checksum(in.slice())) {
-            log.warn("a copy of a row is damaged and not used: file={}", file);
+            log.warn("skipping damaged row backup: file={}", file);
             return false;
         }
         int length = in.getInt();

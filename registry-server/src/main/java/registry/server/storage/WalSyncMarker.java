@@ -5,23 +5,26 @@ import java.io.RandomAccessFile;
 import java.nio.file.Path;
 
 /**
- * RocksDB's sequence number of the last synced write, in a file beside the write-ahead log: a log
- * that was cut ends before it. The file itself is not synced, since an older number is right too.
- * Safe for any thread.
+ * The RocksDB sequence number of the last synced write, stored in a file next to the write-ahead
+ * log. A log that ends before this number has lost acknowledged writes. The file itself is not
+ * synced, because an older number is still a valid lower bound. This class is thread-safe.
  */
 final class WalSyncMarker {
-    /** Open until the process ends. */
+    /** The marker file, which stays open until the process exits. */
     private final RandomAccessFile file;
 
     private volatile long last;
 
-    /** Begins with the number that the last process has left there; 0 when there is none. */
+    /**
+     * Opens the marker file and reads the stored sequence number, which is 0 if the file is new or
+     * incomplete.
+     */
     WalSyncMarker(Path database) throws IOException {
         file = new RandomAccessFile(database.resolve("synced").toFile(), "rw");
         last = file.length() == Long.BYTES ? file.readLong() : 0;
     }
 
-    /** All writes up to this number are known to be on disk. */
+    /** Returns the sequence number up to which all writes are known to be on disk. */
     long last() {
         return last;
     }

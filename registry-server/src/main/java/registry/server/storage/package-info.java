@@ -1,4 +1,4 @@
-/** The one RocksDB of a node. */
+/** The node's data directory and RocksDB database. */
 @NullMarked
 package registry.server.storage;
 

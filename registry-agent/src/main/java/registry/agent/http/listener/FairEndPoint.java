@@ -36,7 +36,7 @@ final class FairEndPoint extends SocketChannelEndPoint {
     private volatile boolean turnStarted;
     private volatile long turnStartNanos;
 
-    /** The virtual thread that made the last read; null if a platform thread made it. */
+    /** The virtual thread that performed the last read, or null if it was a platform thread. */
     private volatile @Nullable Thread reader;
 
     FairEndPoint(
@@ -55,7 +55,7 @@ final class FairEndPoint extends SocketChannelEndPoint {
                         : "";
     }
 
-    /** Returns the TCP connection of an endpoint, which may be that of a TLS session. */
+    /** Returns the underlying TCP endpoint, unwrapping TLS if necessary. */
     static FairEndPoint of(EndPoint endPoint) {
         return endPoint instanceof EndPoint.Wrapper tls
                 ? of(tls.unwrap())
@@ -72,7 +72,7 @@ final class FairEndPoint extends SocketChannelEndPoint {
         turnStarted = false;
         Thread lastReader = reader;
         if (Invocable.getInvocationType(task) == Invocable.InvocationType.BLOCKING) {
-            // For example, a TLS handshake.
+            // A TLS handshake is an example of a blocking task.
             FairScheduler.REQUESTS.execute(client, virtualThreads, task);
         } else if (lastReader != null && lastReader.getState() == Thread.State.WAITING) {
             // The task only wakes the thread that is reading the request body.
@@ -84,7 +84,7 @@ final class FairEndPoint extends SocketChannelEndPoint {
         return null;
     }
 
-    /** Runs a task that does not block when it is the client's turn. */
+    /** Queues a non-blocking task to run on the selector thread in this client's next turn. */
     void runOnSelector(Runnable task) {
         selectorQueue.add(client, () -> Invocable.invokeNonBlocking(task));
     }

@@ -23,20 +23,29 @@ import org.eclipse.jetty.util.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Connections of HTTP/1.1 that do as those of Go's server, on which clients of Consul rely: between
- * two requests they stay open for any time, and they take each {@code Host} that Jetty answers 400:
- * {@code :8500}, which all Go clients send for an address without a host, {@code [127.0.0.1]:8500},
- * and an empty one. {@link RequestHeaderParser} limits large heads.
+ * A factory for HTTP/1.1 connections that behave like those of Go's server, on which Consul clients
+ * rely.
+ *
+ * <p>Idle connections stay open indefinitely between requests. {@code Host} values that Jetty would
+ * reject are accepted: {@code :8500}, which Go clients send for an address without a host, {@code
+ * [127.0.0.1]:8500}, and the empty value. {@link RequestHeaderParser} limits the memory used by
+ * large headers.
  */
 final class Http1Connections extends HttpConnectionFactory {
-    /** Jetty is not to judge what is judged here. */
+    /**
+     * The compliance mode that disables Jetty's {@code Host} validation, which this class replaces.
+     */
     static final HttpCompliance COMPLIANCE =
             HttpCompliance.RFC7230.with("ANY_HOST", HttpCompliance.Violation.UNSAFE_HOST_HEADER);
 
-    /** Beside letters and digits. Source: RFC 3986, host */
+    /**
+     * The characters allowed in a host in addition to letters and digits (RFC 3986, section 3.2.2).
+     */
     private static final String IN_HOSTS = "!$%&'()*+,-.:;=[]_~";
 
-    /** A parsed header field takes up to 25 times as much memory as its text. */
+    /**
+     * The limit on header fields. A parsed field takes up to 25 times as much memory as its text.
+     */
     private static final int MAX_HEADER_FIELDS = 256;
 
     Http1Connections(HttpConfiguration configuration) {
@@ -50,7 +59,7 @@ final class Http1Connections extends HttpConnectionFactory {
     }
 
     private final class Http1Connection extends HttpConnection {
-        /** Set by the superclass's constructor. */
+        /** The request handler, which is set while the superclass constructor runs. */
         private @Nullable RequestHandler handler;
 
         Http1Connection(Connector connector, EndPoint endPoint) {
@@ -105,8 +114,8 @@ final class Http1Connections extends HttpConnectionFactory {
     }
 
     /**
-     * Between requests a connection stays open, as Go's server keeps it. One that has sent a part
-     * of a head is closed, and so is one with a shorter timeout of its own.
+     * Returns whether the connection is idle between requests and therefore exempt from the idle
+     * timeout. A connection with a partial request or with a shortened timeout is not exempt.
      */
     private boolean isBetweenRequests(HttpConnection connection) {
         return connection.getParser().isIdle()
@@ -130,7 +139,7 @@ final class Http1Connections extends HttpConnectionFactory {
                 : new Host(new HostPort("localhost" + value));
     }
 
-    /** Has one value. Jetty would parse it as a list with each request. */
+    /** A single-valued {@code Host} field, which avoids Jetty's list parsing on every request. */
     private static final class Host extends HostPortHttpField {
         Host(HostPort address) {
             super(address);

@@ -31,15 +31,15 @@ import registry.agent.config.AgentConfig;
 import registry.common.os.ListenException;
 import registry.common.tls.TlsFiles;
 
-/** The addresses that the HTTP API listens on, with TLS and without. */
+/** The HTTP, HTTPS and Unix socket listeners of the HTTP API. */
 public final class HttpListeners implements AutoCloseable {
     private static final String UNIX = "unix://";
     private static final int SELECTORS = 2;
     private static final int BACKLOG = 4096;
 
     /**
-     * Limits pauses while a request or its answer is transferred. Between requests a connection
-     * stays open.
+     * The idle timeout while a request or response is being transferred. It does not apply between
+     * requests.
      */
     private static final long IDLE_MILLIS = 30_000;
 
@@ -47,12 +47,10 @@ public final class HttpListeners implements AutoCloseable {
 
     private static final int MAX_HTTP2_HEAD = 32 << 10;
 
-    /** Requests under way on one connection of HTTP/2. */
+    /** The maximum number of concurrent requests on one HTTP/2 connection. */
     private static final int MAX_STREAMS = 1_000;
 
-    /**
-     * TCP keepalive: idle time before the first probe, interval, and number of unanswered probes.
-     */
+    /** The idle time before the first TCP keepalive probe. */
     private static final int KEEPALIVE_IDLE_SECONDS = 2;
 
     private static final int KEEPALIVE_INTERVAL_SECONDS = 1;
@@ -66,7 +64,9 @@ public final class HttpListeners implements AutoCloseable {
     private @Nullable HttpsCertificates certificates;
 
     /**
-     * @param server whose handlers answer
+     * Creates the listeners without binding them.
+     *
+     * @param server the Jetty server that handles the requests
      */
     public HttpListeners(Server server, AgentConfig config, Connection.Listener connections) {
         this.server = server;
@@ -75,9 +75,9 @@ public final class HttpListeners implements AutoCloseable {
     }
 
     /**
-     * Binds all addresses; a port of 0 takes any that is free.
+     * Binds all configured addresses. Port 0 selects a free port.
      *
-     * @throws IOException with the address that is taken or can't be had
+     * @throws IOException if an address is in use or cannot be bound
      */
     public void open() throws IOException {
         try {
@@ -109,12 +109,12 @@ public final class HttpListeners implements AutoCloseable {
         certificates = own;
         var http = new Http1Connections(http());
         var http2 = http2();
-        // Without names it offers the protocols of the connector as clients spell them.
+        // Without arguments, ALPN offers the connector's protocols under their standard names.
         var alpn = new ALPNServerConnectionFactory();
         alpn.setDefaultProtocol(http.getProtocol());
         for (String address : https.addresses()) {
             var tls = new SslConnectionFactory(own.factory(), alpn.getProtocol());
-            // It would refuse a request whose Host is not a name of the certificate.
+            // The customizer would reject requests whose Host does not match the certificate.
             tls.setEnsureSecureRequestCustomizer(false);
             var handshakes = new TlsHandshakeMonitor(https.handshakeTimeout());
             tls.addBean(handshakes);
@@ -127,14 +127,15 @@ public final class HttpListeners implements AutoCloseable {
 
     private HTTP2ServerConnectionFactory http2() {
         HttpConfiguration configuration = http();
-        // Its parser does not count large ones.
+        // Use a lower limit, because the HTTP/2 parser does not charge large headers to the
+        // client's quota.
         configuration.setRequestHeaderSize(
                 Math.min(configuration.getRequestHeaderSize(), MAX_HTTP2_HEAD));
         configuration.addCustomizer(new HostHeaderCustomizer());
         var http2 = new HTTP2ServerConnectionFactory(configuration);
         http2.setMaxConcurrentStreams(MAX_STREAMS);
-        // Each query that a client cancels is an event. A client that cancels all its queries must
-        // not lose its connection; one that goes on like that does.
+        // Each canceled stream counts toward this rate limit. A client can cancel all of its
+        // queries at once, but a sustained flood closes the connection.
         http2.setRateControlFactory(new WindowRateControl.Factory(4 * MAX_STREAMS));
         http2.setStreamIdleTimeout(IDLE_MILLIS);
         return http2;
@@ -177,28 +178,28 @@ public final class HttpListeners implements AutoCloseable {
         http.setRequestHeaderSize(config.http().maxHeaderBytes());
         http.setInputBufferSize(INPUT_BUFFER);
         http.setIdleTimeout(IDLE_MILLIS);
-        // Keys may hold any character: what a path means is the dispatcher's business.
+        // KV keys can contain any character, so leave path validation to the routing middleware.
         http.setUriCompliance(UriCompliance.UNSAFE);
         http.setHttpCompliance(Http1Connections.COMPLIANCE);
         return http;
     }
 
-    /** The port of the first listener without TLS, -1 when there is none. */
+    /** Returns the port of the first plain HTTP listener, or -1 if there is none. */
     public int port() {
         return plain.isEmpty() ? -1 : plain.getFirst().getLocalPort();
     }
 
-    /** The port of the first listener with TLS. */
+    /** Returns the port of the first HTTPS listener, which must exist. */
     public int securePort() {
         return secure.getFirst().getLocalPort();
     }
 
-    /** The certificates of HTTPS; null when it is off. */
+    /** Returns the HTTPS certificates in use, or null if HTTPS is disabled. */
     public TlsFiles.@Nullable Loaded certificates() {
         return certificates == null ? null : certificates.inUse();
     }
 
-    /** Takes the certificates of HTTPS as they are now; connections go on. */
+    /** Reloads the HTTPS certificates. Existing connections are not affected. */
     public void reload(AgentConfig next) {
         if (certificates != null) {
             certificates.reload(next.https());
@@ -212,8 +213,8 @@ public final class HttpListeners implements AutoCloseable {
     }
 
     /**
-     * A connector whose connections notice a vanished peer. They continue with their next request
-     * on the thread that wrote the last answer, unless there is more to do than wait for it.
+     * A connector that uses TCP keepalive to detect dead peers. After a response, a connection
+     * resumes reading on the same thread, unless a pipelined request is already buffered.
      */
     private static final class TcpConnector extends ServerConnector {
         private final @Nullable Executor onTheSpot;
@@ -231,12 +232,15 @@ public final class HttpListeners implements AutoCloseable {
             } else if (connection.isRequestBufferEmpty()) {
                 connection.run();
             } else {
-                // Each pipelined request waits for its client's turn.
+                // A pipelined request must wait for its client's next turn.
                 FairEndPoint.of(connection.getEndPoint()).runOnSelector(connection);
             }
         }
 
-        /** Asked by the constructor, too, before there is anything of this class. */
+        /**
+         * Returns the executor. The superclass constructor calls this method before the field is
+         * initialized.
+         */
         @Override
         public Executor getExecutor() {
             return onTheSpot == null ? super.getExecutor() : onTheSpot;

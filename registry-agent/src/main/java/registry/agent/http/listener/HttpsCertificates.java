@@ -9,23 +9,31 @@ import registry.agent.config.AgentConfig.Https;
 import registry.common.tls.CipherSuites;
 import registry.common.tls.TlsFiles;
 
-/** The certificate that HTTPS shows, and the authorities that it trusts clients by. */
+/** The HTTPS server certificate and the CAs that are trusted for client certificates. */
 final class HttpsCertificates {
     private static final Logger LOG = LoggerFactory.getLogger(HttpsCertificates.class);
     private static final String CURE =
-            "make one with \"registry tls cert create\" and run \"registry reload\"";
+            "create a certificate with \"registry tls cert create\" and run "
+                    + "\"registry reload\"";
 
     private final SslContextFactory.Server factory = new SslContextFactory.Server();
     private volatile TlsFiles.Loaded loaded;
 
     /**
-     * @throws IOException when a file can't be used; the message names key and file
+     * Loads the certificate, the key and the CAs.
+     *
+     * @throws IOException if a file is unreadable or invalid. The message names the setting and the
+     *     file.
      */
     HttpsCertificates(Https config) throws IOException {
         loaded = config.files().load(TlsFiles.Trust.CA);
-        // An agent that is started again must not fail because of a date.
+        // Only warn, because an expired certificate must not prevent the agent from restarting.
         loaded.fault(Instant.now())
-                .ifPresent(fault -> LOG.warn("HTTPS: {}: clients will refuse it; {}", fault, CURE));
+                .ifPresent(fault ->
+                        LOG.warn(
+                                "HTTPS certificate is not valid, so clients will reject it: {}; {}",
+                                fault,
+                                CURE));
         factory.setSslContext(loaded.context());
         factory.setNeedClientAuth(config.verifyIncoming());
         factory.setRenegotiationAllowed(false);
@@ -50,8 +58,8 @@ final class HttpsCertificates {
     }
 
     /**
-     * Reads the files again, for connections that come from now on. While they can't be used, the
-     * old certificate stays in use.
+     * Reloads the files for new connections. If they are invalid, logs an error and keeps the
+     * current certificate.
      */
     void reload(Https config) {
         try {
@@ -59,7 +67,10 @@ final class HttpsCertificates {
             factory.reload(same -> same.setSslContext(next.context()));
             loaded = next;
         } catch (Exception e) {
-            LOG.error("HTTPS keeps its old certificate: {}; {}", e.getMessage(), CURE);
+            LOG.error(
+                    "failed to reload HTTPS certificate, keeping the current one: {}; {}",
+                    e.getMessage(),
+                    CURE);
         }
     }
 }

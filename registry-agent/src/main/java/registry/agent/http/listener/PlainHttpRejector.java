@@ -8,7 +8,10 @@ import org.eclipse.jetty.server.DetectorConnectionFactory;
 import org.eclipse.jetty.server.SslConnectionFactory;
 import org.eclipse.jetty.util.Callback;
 
-/** Tells clients that speak HTTP without TLS to the port of HTTPS what is wrong, as Go's server. */
+/**
+ * A protocol detector that responds to plain HTTP on the HTTPS port with the same error as Go's
+ * server.
+ */
 final class PlainHttpRejector extends DetectorConnectionFactory {
     private static final byte[] ANSWER =
             "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n"

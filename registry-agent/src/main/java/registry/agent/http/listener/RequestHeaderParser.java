@@ -9,11 +9,14 @@ import org.jspecify.annotations.Nullable;
 import registry.common.limit.ClientQuota;
 
 /**
- * Reads the heads of requests. One beyond the usual size counts until the request is answered, so
- * that a thousand clients may not send a megabyte each.
+ * An HTTP parser that charges unusually large headers to the client's quota until the request
+ * completes. This bounds the memory that many connections with large headers can use.
  */
 final class RequestHeaderParser extends HttpParser {
-    /** Larger ones are rare: they come with the cookies of single sign-on. */
+    /**
+     * The header size that needs no quota. Larger headers are rare and usually contain single
+     * sign-on cookies.
+     */
     private static final int USUAL = 16 << 10;
 
     private final Object client;
@@ -24,7 +27,8 @@ final class RequestHeaderParser extends HttpParser {
             RequestHandler handler, int most, HttpCompliance compliance, Object client) {
         super(handler, most, compliance);
         this.client = client;
-        // A cache of header fields would cost each connection 100 KB from its second request on.
+        // Disable the header cache, which would cost 100 KB per connection from its second request
+        // on.
         setHeaderCacheSize(0);
     }
 

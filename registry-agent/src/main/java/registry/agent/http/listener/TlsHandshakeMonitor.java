@@ -11,7 +11,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.limit.LogRateLimiter;
 
-/** Ends TLS handshakes that take too long, and logs those that are refused. */
+/** A listener that enforces the TLS handshake timeout and logs failed handshakes. */
 final class TlsHandshakeMonitor implements Connection.Listener, SslHandshakeListener {
     private static final Logger LOG = LoggerFactory.getLogger(TlsHandshakeMonitor.class);
 
@@ -30,7 +30,8 @@ final class TlsHandshakeMonitor implements Connection.Listener, SslHandshakeList
     @Override
     public void handshakeSucceeded(Event event) {
         EndPoint endPoint = event.getEndPoint();
-        // Another value is that of a connection which is refused after its first request.
+        // A different timeout was set by the connection limiter for an excess connection and must
+        // be kept.
         if (endPoint.getIdleTimeout() == timeoutMillis) {
             endPoint.setIdleTimeout(0);
         }
@@ -39,12 +40,12 @@ final class TlsHandshakeMonitor implements Connection.Listener, SslHandshakeList
     @Override
     public void handshakeFailed(Event event, Throwable failure) {
         if (failure instanceof ClosedChannelException || failure instanceof EOFException) {
-            // Checks that only connect would fill the log.
+            // Do not log TCP health checks, which connect and disconnect without a handshake.
             return;
         }
         if (lines.allows("")) {
-            LOG.info(
-                    "HTTPS refused a client: address={} reason=\"{}\"",
+            LOG.warn(
+                    "HTTPS handshake failed: address={} reason=\"{}\"",
                     event.getEndPoint().getRemoteSocketAddress() instanceof InetSocketAddress peer
                             ? peer.getAddress().getHostAddress()
                             : "",

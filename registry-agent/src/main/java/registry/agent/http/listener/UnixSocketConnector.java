@@ -22,7 +22,7 @@ import org.eclipse.jetty.unixdomain.server.UnixDomainServerConnector;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig.UnixSockets;
 
-/** Listens on a socket of the file system, for {@code addresses.http} with {@code unix://}. */
+/** The connector for a {@code unix://} address in {@code addresses.http}. */
 final class UnixSocketConnector extends UnixDomainServerConnector {
     private final UnixSockets owner;
     private @Nullable UserPrincipal user;
@@ -35,10 +35,11 @@ final class UnixSocketConnector extends UnixDomainServerConnector {
     }
 
     /**
-     * Makes sure that the path can be bound: a socket that a killed agent left behind is removed,
-     * one that somebody listens on is not, nor any other file.
+     * Verifies that the path can be bound, and removes a stale socket left by a killed agent. A
+     * socket in use or a regular file is never removed.
      *
-     * @throws IOException with what is in the way
+     * @throws IOException if the path cannot be bound, or the configured user or group does not
+     *     exist
      */
     void prepare() throws IOException {
         Path path = getUnixDomainPath();
@@ -46,24 +47,26 @@ final class UnixSocketConnector extends UnixDomainServerConnector {
         int length = path.toString().getBytes(StandardCharsets.UTF_8).length;
         if (length > MAX_UNIX_DOMAIN_PATH_LENGTH) {
             throw refused(
-                    "the path has %d bytes, sockets allow %d"
+                    "the path is %d bytes long, but the limit for sockets is %d"
                             .formatted(length, MAX_UNIX_DOMAIN_PATH_LENGTH));
         }
         Path directory = path.toAbsolutePath().getParent();
         if (directory != null && !Files.isDirectory(directory)) {
-            throw refused("there is no directory " + directory);
+            throw refused("directory does not exist: " + directory);
         }
         if (directory != null && !Files.isWritable(directory)) {
-            throw refused("nothing can be written to " + directory);
+            throw refused("directory is not writable: " + directory);
         }
         if (!Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
             return;
         }
         if (!Files.readAttributes(path, BasicFileAttributes.class).isOther()) {
-            throw refused("there is a file that is no socket: move it, or choose another path");
+            throw refused(
+                    "the path exists and is not a socket; move the file or choose another path");
         }
         if (isInUse(path)) {
-            throw refused("another process listens there: end it, or choose another path");
+            throw refused(
+                    "another process is listening on this socket; stop it or choose another path");
         }
         Files.delete(path);
     }
@@ -75,8 +78,7 @@ final class UnixSocketConnector extends UnixDomainServerConnector {
             name = owner.group();
             group = name.isEmpty() ? null : names.lookupPrincipalByGroupName(name);
         } catch (UserPrincipalNotFoundException e) {
-            throw new IOException(
-                    "unix_sockets: this machine has no user or group \"" + name + "\"", e);
+            throw new IOException("unix_sockets: unknown user or group \"" + name + "\"", e);
         }
     }
 
@@ -86,7 +88,8 @@ final class UnixSocketConnector extends UnixDomainServerConnector {
 
     private static boolean isInUse(Path path) throws IOException {
         try (var channel = SocketChannel.open(StandardProtocolFamily.UNIX)) {
-            // A listener that accepts nobody must not hold up the start.
+            // Connect without blocking, so that a listener that never accepts cannot delay
+            // startup.
             channel.configureBlocking(false);
             channel.connect(UnixDomainSocketAddress.of(path));
             return true;

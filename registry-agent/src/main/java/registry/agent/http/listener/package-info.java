@@ -1,4 +1,4 @@
-/** The addresses that the HTTP API listens on, with TLS and without. */
+/** The HTTP and HTTPS listeners, and the fair scheduling of their connections. */
 @NullMarked
 package registry.agent.http.listener;
 
