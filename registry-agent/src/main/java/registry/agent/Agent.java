@@ -163,7 +163,8 @@ public final class Agent implements AgentControl, AutoCloseable {
                                     this::serviceToken,
                                     timers,
                                     new Random()));
-            local.onRejections(reason -> cluster.members.announce(MembershipView.REFUSED, reason));
+            local.onRejections(reason ->
+                    cluster.members.announce(MembershipView.REJECTED_SERVICE_PREFIX, reason));
             http =
                     closer.register(
                             new HttpApi(config, servers, local, cluster.membership, this, metrics));

@@ -34,7 +34,7 @@ record CertificateExpiryReporter(@Nullable TransportTls tls, HttpApi http)
                 .filter(Objects::nonNull)
                 .forEach(loaded -> {
                     add(earliest, MembershipView.CERTIFICATE, loaded.certificate());
-                    add(earliest, MembershipView.AUTHORITY, loaded.authority());
+                    add(earliest, MembershipView.CA_CERTIFICATE, loaded.authority());
                 });
         return earliest;
     }

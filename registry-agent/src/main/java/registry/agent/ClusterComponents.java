@@ -220,7 +220,7 @@ final class ClusterComponents {
 
     /** Returns the reason if a connection to a remote datacenter is rejected by either side. */
     Optional<String> datacenterRejection() {
-        return datacenters == null ? Optional.empty() : datacenters.refused();
+        return datacenters == null ? Optional.empty() : datacenters.rejectionReason();
     }
 
     int datacenterCount() {

@@ -355,7 +355,7 @@ final class DnsCatalogCache {
             // Empty responses are not cached, so that queries for nonexistent names cannot evict
             // useful entries.
             if (mayBeCached && reply.body().length > "[]\n".length()) {
-                remoteResponses.keep(null, serverClient, request, reply);
+                remoteResponses.put(null, serverClient, request, reply);
             }
             return reply;
         } catch (InterruptedException e) {

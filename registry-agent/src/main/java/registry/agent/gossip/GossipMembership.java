@@ -393,7 +393,7 @@ public final class GossipMembership implements Membership {
     }
 
     @Override
-    public Optional<Peer> rival() {
+    public Optional<Peer> conflictingMember() {
         return Optional.ofNullable(node.olderRival).map(MemberRecord::peer);
     }
 

@@ -97,7 +97,7 @@ record MemberRecord(
     int maxJsonBytes() {
         var marked = new TreeMap<>(facts);
         marked.putIfAbsent(PRUNED, "1");
-        marked.putIfAbsent(MembershipView.ENDED, "1");
+        marked.putIfAbsent(MembershipView.AGENT_STOPPED, "1");
         return Json.write(
                         with(
                                 marked,
@@ -120,7 +120,7 @@ record MemberRecord(
      * Returns a copy with a marker that the process has exited while its host is still reachable.
      */
     MemberRecord markExited() {
-        return withMarker(MembershipView.ENDED);
+        return withMarker(MembershipView.AGENT_STOPPED);
     }
 
     /** Returns a copy with a marker that hides the member from member lists. */

@@ -15,32 +15,32 @@ import registry.common.os.TextFiles;
  * point any name in their own domain at this agent, but none of these names.
  */
 final class AllowedHosts {
-    private static final Path HOST_NAME = Path.of("/proc/sys/kernel/hostname");
-    private static final Path HOSTS = Path.of("/etc/hosts");
+    private static final Path HOSTNAME_FILE = Path.of("/proc/sys/kernel/hostname");
+    private static final Path HOSTS_FILE = Path.of("/etc/hosts");
 
     /** Domain suffixes that resolve only within a host, a cluster or a local network. */
-    private static final List<String> PRIVATE =
+    private static final List<String> PRIVATE_SUFFIXES =
             List.of(".internal", ".local", ".svc", ".localdomain");
 
     private final Set<String> names = new HashSet<>();
 
     AllowedHosts(AgentConfig config) {
         names.add("localhost");
-        String host = nameIn(String.join("", TextFiles.lines(HOST_NAME)));
+        String host = normalize(String.join("", TextFiles.lines(HOSTNAME_FILE)));
         names.add(host);
-        names.add(nameIn(config.node().name()));
-        config.http().allowedHosts().forEach(name -> names.add(nameIn(name)));
-        for (String line : TextFiles.lines(HOSTS)) {
+        names.add(normalize(config.node().name()));
+        config.http().allowedHosts().forEach(name -> names.add(normalize(name)));
+        for (String line : TextFiles.lines(HOSTS_FILE)) {
             List<String> words = Arrays.asList(line.split("#", 2)[0].strip().split("\\s+"));
             if (words.contains(host) || words.getFirst().matches("127\\..*|::1")) {
-                words.forEach(name -> names.add(nameIn(name)));
+                words.forEach(name -> names.add(normalize(name)));
             }
         }
         for (String domain : List.of(config.dns().domain(), config.dns().altDomain())) {
-            for (String end :
+            for (String suffix :
                     List.of("." + domain, "." + config.node().datacenter() + "." + domain)) {
-                names.add("consul.service" + end);
-                names.add(nameIn(config.node().name() + ".node" + end));
+                names.add("consul.service" + suffix);
+                names.add(normalize(config.node().name() + ".node" + suffix));
             }
         }
     }
@@ -49,8 +49,8 @@ final class AllowedHosts {
      * Returns whether the host is an IP address, a name of this machine or agent, or listed in
      * {@code http_config.allowed_hosts}.
      */
-    boolean isOwn(String host) {
-        String name = nameIn(host);
+    boolean isAllowed(String host) {
+        String name = normalize(host);
         return isAddress(name) || name.endsWith(".localhost") || names.contains(name);
     }
 
@@ -59,14 +59,14 @@ final class AllowedHosts {
      * a Kubernetes service whose sidecar proxies requests.
      */
     static boolean isPrivate(String host) {
-        String name = nameIn(host);
-        return name.indexOf('.') < 0 || PRIVATE.stream().anyMatch(name::endsWith);
+        String name = normalize(host);
+        return name.indexOf('.') < 0 || PRIVATE_SUFFIXES.stream().anyMatch(name::endsWith);
     }
 
     /**
      * Returns the host in lowercase, without the port and the trailing dot. IPv6 brackets are kept.
      */
-    private static String nameIn(String host) {
+    private static String normalize(String host) {
         int port = host.indexOf(':', host.indexOf(']') + 1);
         String name = port < 0 || IpAddresses.isV6(host) ? host : host.substring(0, port);
         return (name.endsWith(".") ? name.substring(0, name.length() - 1) : name)

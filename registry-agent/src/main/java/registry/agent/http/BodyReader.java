@@ -24,27 +24,27 @@ final class BodyReader {
      * The maximum excess that is drained from an oversized body, so that the client can read the
      * error response.
      */
-    private static final long MAX_DISCARDED = 8 << 20;
+    private static final long MAX_DRAINED_EXCESS_BYTES = 8 << 20;
 
     /**
      * The maximum body size that is drained for a request rejected by its headers, as in Go's
      * net/http.
      */
-    private static final long MAX_SKIPPED = 256 << 10;
+    private static final long MAX_DRAINED_BYTES = 256 << 10;
 
     /** The size up to which a body does not count toward the client's quota. */
-    private static final int SMALL = 4 << 10;
+    private static final int SMALL_BODY_BYTES = 4 << 10;
 
     private static final int TXN_GROWTH_FACTOR = 16;
     private static final int MAX_TXN_GROWTH = 64 << 10;
-    private static final int PIECE = 16 << 10;
-    private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(30);
+    private static final int CHUNK_BYTES = 16 << 10;
+    private static final long GRACE_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     /** The minimum average transfer rate after the grace period. */
     private static final long MIN_BYTES_PER_SECOND = 1024;
 
     /** The request attribute that holds the quota permit for the body. */
-    private static final String PERMIT = "registry.body";
+    private static final String PERMIT_ATTRIBUTE = "registry.body";
 
     private final Limits limits;
     private final Dispatcher dispatcher;
@@ -55,7 +55,7 @@ final class BodyReader {
     }
 
     /** Returns the {@code Content-Length}, or -1 if the header is absent. */
-    private static long declared(Request request) {
+    private static long contentLength(Request request) {
         return request.getHeaders().getLongField(HttpHeader.CONTENT_LENGTH);
     }
 
@@ -64,9 +64,9 @@ final class BodyReader {
      * is assumed to have one.
      */
     static boolean hasBody(Request request) {
-        long declared = declared(request);
-        return declared > 0
-                || declared < 0
+        long contentLength = contentLength(request);
+        return contentLength > 0
+                || contentLength < 0
                         && (DisconnectWatch.isHttp2(request)
                                 || request.getHeaders().contains(HttpHeader.TRANSFER_ENCODING));
     }
@@ -77,17 +77,18 @@ final class BodyReader {
      *
      * @return whether the connection can be kept open
      */
-    static boolean skip(Request request) {
-        if (request.getHeaders().contains(HttpHeader.EXPECT) || declared(request) > MAX_SKIPPED) {
+    static boolean drain(Request request) {
+        if (request.getHeaders().contains(HttpHeader.EXPECT)
+                || contentLength(request) > MAX_DRAINED_BYTES) {
             return false;
         }
-        long end = System.nanoTime() + GRACE_NANOS;
-        var piece = new byte[SMALL];
+        long deadlineNanos = System.nanoTime() + GRACE_PERIOD_NANOS;
+        var chunk = new byte[SMALL_BODY_BYTES];
         try (InputStream in = Content.Source.asInputStream(request)) {
             long total = 0;
-            for (int read = in.read(piece); read >= 0; read = in.read(piece)) {
+            for (int read = in.read(chunk); read >= 0; read = in.read(chunk)) {
                 total += read;
-                if (total > MAX_SKIPPED || System.nanoTime() > end) {
+                if (total > MAX_DRAINED_BYTES || System.nanoTime() > deadlineNanos) {
                     return false;
                 }
             }
@@ -102,7 +103,7 @@ final class BodyReader {
      * arbitrarily long to read the response.
      */
     static void release(Request request) {
-        if (request.getAttribute(PERMIT) instanceof ClientQuota.Permit permit) {
+        if (request.getAttribute(PERMIT_ATTRIBUTE) instanceof ClientQuota.Permit permit) {
             permit.close();
         }
     }
@@ -116,52 +117,61 @@ final class BodyReader {
      */
     byte[] read(Request request, Routed routed) throws IOException {
         Route route = routed.route();
-        long declared = declared(request);
-        boolean isAsked = request.getHeaders().contains(HttpHeader.EXPECT);
-        if (declared > limit(route) + (isAsked ? 0 : MAX_DISCARDED)) {
-            throw tooLarge(route, declared);
+        long contentLength = contentLength(request);
+        boolean expectsContinue = request.getHeaders().contains(HttpHeader.EXPECT);
+        if (contentLength > limit(route) + (expectsContinue ? 0 : MAX_DRAINED_EXCESS_BYTES)) {
+            throw tooLarge(route, contentLength);
         }
         int limit = limit(route);
         InputStream in = Content.Source.asInputStream(request);
-        var kept = new ByteArrayOutputStream();
-        var piece = new byte[declared < 0 ? SMALL : Math.clamp(declared, 1, PIECE)];
-        long begin = System.nanoTime();
+        var body = new ByteArrayOutputStream();
+        var chunk =
+                new byte
+                        [contentLength < 0
+                                ? SMALL_BODY_BYTES
+                                : Math.clamp(contentLength, 1, CHUNK_BYTES)];
+        long startNanos = System.nanoTime();
         long total = 0;
-        boolean isCounted = false;
+        boolean hasPermit = false;
         while (true) {
-            if (!isCounted
-                    && decodedSize(route, Math.max(total, declared)) > SMALL
-                    && declared <= limit) {
+            if (!hasPermit
+                    && decodedSize(route, Math.max(total, contentLength)) > SMALL_BODY_BYTES
+                    && contentLength <= limit) {
                 // Check the token first, so that the client does not upload a large body only to
                 // be denied.
-                dispatcher.checkEarly(routed);
-                take(request, routed.client(), decodedSize(route, declared < 0 ? limit : declared));
-                isCounted = true;
+                dispatcher.authorizeEarly(routed);
+                acquirePermit(
+                        request,
+                        routed.client(),
+                        decodedSize(route, contentLength < 0 ? limit : contentLength));
+                hasPermit = true;
             }
-            int read = read(in, piece);
+            int read = read(in, chunk);
             if (read < 0) {
                 break;
             }
             total += read;
-            if (Math.max(total, declared) <= limit) {
-                kept.write(piece, 0, read);
+            if (Math.max(total, contentLength) <= limit) {
+                body.write(chunk, 0, read);
             } else {
-                kept.reset();
+                body.reset();
             }
-            if (total > limit + MAX_DISCARDED) {
+            if (total > limit + MAX_DRAINED_EXCESS_BYTES) {
                 break;
             }
-            long late = System.nanoTime() - begin - GRACE_NANOS;
-            if (late > 0
-                    && total != declared
-                    && total < TimeUnit.NANOSECONDS.toSeconds(late) * MIN_BYTES_PER_SECOND) {
+            long nanosAfterGrace = System.nanoTime() - startNanos - GRACE_PERIOD_NANOS;
+            if (nanosAfterGrace > 0
+                    && total != contentLength
+                    && total
+                            < TimeUnit.NANOSECONDS.toSeconds(nanosAfterGrace)
+                                    * MIN_BYTES_PER_SECOND) {
                 throw tooSlow();
             }
         }
         if (total > limit) {
             throw tooLarge(route, total);
         }
-        return kept.toByteArray();
+        return body.toByteArray();
     }
 
     /**
@@ -174,19 +184,19 @@ final class BodyReader {
                 : bytes;
     }
 
-    private static void take(Request request, Object client, long bytes) {
+    private static void acquirePermit(Request request, Object client, long bytes) {
         try {
             ClientQuota.Permit permit = ClientQuota.HTTP_BODIES.take(client, bytes);
-            request.setAttribute(PERMIT, permit);
+            request.setAttribute(PERMIT_ATTRIBUTE, permit);
             Request.addCompletionListener(request, failure -> permit.close());
         } catch (InterruptedException e) {
             throw ClientQuota.exhausted();
         }
     }
 
-    private static int read(InputStream in, byte[] piece) throws IOException {
+    private static int read(InputStream in, byte[] chunk) throws IOException {
         try {
-            return in.read(piece);
+            return in.read(chunk);
         } catch (IOException e) {
             if (e.getCause() instanceof TimeoutException) {
                 throw tooSlow();

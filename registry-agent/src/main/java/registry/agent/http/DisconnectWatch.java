@@ -22,20 +22,20 @@ import org.eclipse.jetty.util.Callback;
  */
 final class DisconnectWatch implements Callback {
     /** The sentinel failure with which the watch cancels its read interest. */
-    private static final Throwable ANSWERED =
+    private static final Throwable RESPONSE_COMPLETED =
             new Throwable("answered", null, false, false) {
                 private static final long serialVersionUID = 1L;
             };
 
-    private static final int SCRATCH = 4096;
+    private static final int READ_BUFFER_BYTES = 4096;
 
     private final EndPoint endPoint;
     private final Connection connection;
-    private final Runnable onGone;
+    private final Runnable onDisconnect;
 
     /** The free space in the connection's buffer, in bytes. */
     @GuardedBy("this")
-    private int room;
+    private int freeBytes;
 
     @GuardedBy("this")
     private boolean armed;
@@ -43,11 +43,11 @@ final class DisconnectWatch implements Callback {
     @GuardedBy("this")
     private boolean done;
 
-    private DisconnectWatch(Request request, Runnable onGone) {
+    private DisconnectWatch(Request request, Runnable onDisconnect) {
         connection = request.getConnectionMetaData().getConnection();
         endPoint = connection.getEndPoint();
-        this.onGone = onGone;
-        room = request.getConnectionMetaData().getHttpConfiguration().getInputBufferSize();
+        this.onDisconnect = onDisconnect;
+        freeBytes = request.getConnectionMetaData().getHttpConfiguration().getInputBufferSize();
     }
 
     /**
@@ -58,14 +58,14 @@ final class DisconnectWatch implements Callback {
      * @param onDisconnect called when the client disconnects, possibly after the response; must not
      *     block
      */
-    static void begin(Request request, Runnable onGone) {
+    static void start(Request request, Runnable onDisconnect) {
         if (isHttp2(request)) {
-            request.addFailureListener(cause -> onGone.run());
+            request.addFailureListener(cause -> onDisconnect.run());
             return;
         }
-        var watch = new DisconnectWatch(request, onGone);
+        var watch = new DisconnectWatch(request, onDisconnect);
         watch.keepPipelined();
-        request.addHttpStreamWrapper(stream -> new Stopping(stream, watch));
+        request.addHttpStreamWrapper(stream -> new StopOnCompletion(stream, watch));
         watch.arm();
     }
 
@@ -77,14 +77,14 @@ final class DisconnectWatch implements Callback {
         if (connection instanceof Connection.UpgradeFrom from) {
             ByteBuffer pipelined = from.onUpgradeFrom();
             if (pipelined != null) {
-                room -= pipelined.remaining();
+                freeBytes -= pipelined.remaining();
                 ((Connection.UpgradeTo) connection).onUpgradeTo(pipelined);
             }
         }
     }
 
     private synchronized void arm() {
-        if (!done && room > 0) {
+        if (!done && freeBytes > 0) {
             armed = true;
             endPoint.tryFillInterested(this);
         }
@@ -96,8 +96,8 @@ final class DisconnectWatch implements Callback {
             return;
         }
         done = true;
-        if (armed && endPoint instanceof AbstractEndPoint own) {
-            own.getFillInterest().onFail(ANSWERED);
+        if (armed && endPoint instanceof AbstractEndPoint abstractEndPoint) {
+            abstractEndPoint.getFillInterest().onFail(RESPONSE_COMPLETED);
         }
     }
 
@@ -105,14 +105,14 @@ final class DisconnectWatch implements Callback {
     @Override
     public void succeeded() {
         if (readAhead()) {
-            onGone.run();
+            onDisconnect.run();
         }
     }
 
     @Override
     public void failed(Throwable cause) {
-        if (cause != ANSWERED) {
-            onGone.run();
+        if (cause != RESPONSE_COMPLETED) {
+            onDisconnect.run();
         }
     }
 
@@ -123,10 +123,10 @@ final class DisconnectWatch implements Callback {
 
     /** Buffers the available input and returns whether the client has disconnected. */
     private synchronized boolean readAhead() {
-        if (done || room <= 0) {
+        if (done || freeBytes <= 0) {
             return false;
         }
-        ByteBuffer scratch = BufferUtil.allocate(Math.min(room, SCRATCH));
+        ByteBuffer scratch = BufferUtil.allocate(Math.min(freeBytes, READ_BUFFER_BYTES));
         int filled;
         try {
             filled = endPoint.fill(scratch);
@@ -137,10 +137,10 @@ final class DisconnectWatch implements Callback {
             return true;
         }
         if (filled > 0) {
-            room -= filled;
+            freeBytes -= filled;
             ((Connection.UpgradeTo) connection).onUpgradeTo(scratch);
         }
-        if (room > 0) {
+        if (freeBytes > 0) {
             endPoint.tryFillInterested(this);
         }
         return false;
@@ -150,10 +150,10 @@ final class DisconnectWatch implements Callback {
      * A stream wrapper that stops the watch when the exchange ends, before the connection is
      * reused.
      */
-    private static final class Stopping extends HttpStream.Wrapper {
+    private static final class StopOnCompletion extends HttpStream.Wrapper {
         private final DisconnectWatch watch;
 
-        Stopping(HttpStream stream, DisconnectWatch watch) {
+        StopOnCompletion(HttpStream stream, DisconnectWatch watch) {
             super(stream);
             this.watch = watch;
         }

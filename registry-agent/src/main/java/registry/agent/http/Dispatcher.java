@@ -40,13 +40,13 @@ final class Dispatcher {
     private final AtomicLong unknownTokens = new AtomicLong();
 
     /** The latency series by route. Routes are compared by identity. */
-    private final Map<Route, Series> series = new IdentityHashMap<>();
+    private final Map<Route, Series> latencyByRoute = new IdentityHashMap<>();
 
     Dispatcher(RouteTable routes, AgentConfig config, Metrics metrics, AclCache tokens) {
         this.tokens = tokens;
         this.config = config;
         for (Route route : routes.all()) {
-            series.put(route, metrics.requests(route.method(), route.path()));
+            latencyByRoute.put(route, metrics.requests(route.method(), route.path()));
         }
     }
 
@@ -54,59 +54,59 @@ final class Dispatcher {
      * Returns the response to a {@link RouteFlag#READ} request if it is available in memory, and
      * otherwise null. Does not block.
      */
-    @Nullable ApiResponse now(Routed routed) {
-        return answer(routed, routed.route().handler()::now);
+    @Nullable ApiResponse tryDispatch(Routed routed) {
+        return invoke(routed, routed.route().handler()::now);
     }
 
     /**
      * Calls the route's handler, which may block. Any exception is converted to an error response.
      */
-    ApiResponse answer(Routed routed) {
-        return Objects.requireNonNull(answer(routed, routed.route().handler()::answer));
+    ApiResponse dispatch(Routed routed) {
+        return Objects.requireNonNull(invoke(routed, routed.route().handler()::answer));
     }
 
     /** The blocking or the non-blocking method of a route handler. */
     @FunctionalInterface
     private interface Call {
-        @Nullable ApiResponse answer(ApiRequest request) throws IOException, InterruptedException;
+        @Nullable ApiResponse dispatch(ApiRequest request) throws IOException, InterruptedException;
     }
 
-    private @Nullable ApiResponse answer(Routed routed, Call call) {
-        long begin = System.nanoTime();
+    private @Nullable ApiResponse invoke(Routed routed, Call call) {
+        long startNanos = System.nanoTime();
         ApiRequest request = routed.request();
-        ApiResponse answer;
+        ApiResponse response;
         try {
-            check(routed);
-            answer = call.answer(request);
-            if (answer == null) {
+            authorize(routed);
+            response = call.dispatch(request);
+            if (response == null) {
                 return null;
             }
         } catch (ApiException e) {
-            answer = ApiResponse.of(e);
+            response = ApiResponse.of(e);
         } catch (InterruptedException e) {
             // The client has disconnected, or the agent is shutting down.
             Thread.currentThread().interrupt();
-            answer = ApiResponse.text(500, "interrupted");
+            response = ApiResponse.text(500, "interrupted");
         } catch (IOException e) {
             LOG.warn("request failed: path={} error={}", request.path(), e.toString());
-            answer = ApiResponse.text(500, "Internal error: " + DurableFiles.explain(e));
+            response = ApiResponse.text(500, "Internal error: " + DurableFiles.explain(e));
         } catch (RuntimeException | Error e) {
             // Also catch Error, such as a failure to create a thread. Otherwise the client would
             // never get a response.
             Route route = routed.route();
             LOG.error("request failed: method={} path={}", route.method(), route.path(), e);
-            answer = ApiResponse.text(500, "Internal error, see the agent's log");
+            response = ApiResponse.text(500, "Internal error, see the agent's log");
         }
-        if (answer.status() == 403
-                && Arrays.equals(answer.body(), UNKNOWN_TOKEN)
+        if (response.status() == 403
+                && Arrays.equals(response.body(), UNKNOWN_TOKEN)
                 && !request.sentToken().isEmpty()) {
             logUnknownToken(request);
         }
-        Series known = series.get(routed.route());
-        if (known != null) {
-            known.measureSince(begin);
+        Series latency = latencyByRoute.get(routed.route());
+        if (latency != null) {
+            latency.measureSince(startNanos);
         }
-        return answer;
+        return response;
     }
 
     private void logUnknownToken(ApiRequest request) {
@@ -122,33 +122,33 @@ final class Dispatcher {
     }
 
     /** Resolves the token and checks permissions before a large body is read. */
-    void checkEarly(Routed routed) {
+    void authorizeEarly(Routed routed) {
         if (routed.request().known() != null) {
             tokens.load(routed.request().token());
         }
-        check(routed);
+        authorize(routed);
     }
 
     /**
      * Enforces the permissions that this agent checks locally, and rejects a request for another
      * datacenter if the route cannot serve it.
      */
-    private void check(Routed routed) {
+    private void authorize(Routed routed) {
         ApiRequest request = routed.request();
         Route route = routed.route();
-        boolean elsewhere = isElsewhere(request);
+        boolean isRemote = isForRemoteDatacenter(request);
         if (request.known() != null
                 && route.need().isLocal()
-                && !(route.is(RouteFlag.FORWARDED) && elsewhere)) {
+                && !(route.is(RouteFlag.FORWARDED) && isRemote)) {
             tokens.load(request.token());
             route.need().check(request, config.node().name());
         }
-        if (route.is(RouteFlag.DATACENTER) && elsewhere) {
+        if (route.is(RouteFlag.DATACENTER) && isRemote) {
             throw ApiException.noPathToDatacenter();
         }
     }
 
-    private boolean isElsewhere(ApiRequest request) {
+    private boolean isForRemoteDatacenter(ApiRequest request) {
         String datacenter = request.query().first("dc");
         return !datacenter.isEmpty() && !datacenter.equals(config.node().datacenter());
     }

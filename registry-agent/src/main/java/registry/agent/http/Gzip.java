@@ -24,40 +24,43 @@ final class Gzip {
      * The most recently compressed bodies. One change can wake many blocking queries that return
      * the same body.
      */
-    private volatile List<Zipped> last = List.of();
+    private volatile List<Zipped> recent = List.of();
 
     private record Zipped(byte[] plain, byte[] zipped) {}
 
     /** Returns whether the client accepts gzip and the response is not already compressed. */
-    static boolean isAccepted(Request request, ApiResponse answer) {
-        return !String.valueOf(answer.contentType()).endsWith("gzip")
+    static boolean isAccepted(Request request, ApiResponse response) {
+        return !String.valueOf(response.contentType()).endsWith("gzip")
                 && ApiResponse.isAccepted(
                         request.getHeaders().get(HttpHeader.ACCEPT_ENCODING), "gzip");
     }
 
     static OutputStream stream(OutputStream out) throws IOException {
-        return new Fast(out);
+        return new FastGzipStream(out);
     }
 
-    byte[] zip(byte[] plain) {
-        for (Zipped known : last) {
-            if (known.plain() == plain) {
-                return known.zipped();
+    byte[] compress(byte[] plain) {
+        for (Zipped cached : recent) {
+            if (cached.plain() == plain) {
+                return cached.zipped();
             }
         }
         var out = new ByteArrayOutputStream(plain.length / 4 + 64);
-        try (var gzip = new Fast(out)) {
+        try (var gzip = new FastGzipStream(out)) {
             gzip.write(plain);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
         byte[] zipped = out.toByteArray();
-        last = Stream.concat(Stream.of(new Zipped(plain, zipped)), last.stream()).limit(3).toList();
+        recent =
+                Stream.concat(Stream.of(new Zipped(plain, zipped)), recent.stream())
+                        .limit(3)
+                        .toList();
         return zipped;
     }
 
-    private static final class Fast extends GZIPOutputStream {
-        Fast(OutputStream out) throws IOException {
+    private static final class FastGzipStream extends GZIPOutputStream {
+        FastGzipStream(OutputStream out) throws IOException {
             super(out, 4096);
             def.setLevel(LEVEL);
         }

@@ -15,21 +15,21 @@ import registry.common.net.IpNetwork;
  * allow_write_http_from}, and the protections against DNS rebinding and cross-site request forgery.
  */
 final class HttpAccessRules {
-    private final List<String> blocked;
-    private final List<IpNetwork> writers;
+    private final List<String> blockedPrefixes;
+    private final List<IpNetwork> writeNetworks;
     private final AllowedHosts hosts;
     private final @Nullable String trustedOrigin;
 
     HttpAccessRules(AgentConfig agent) {
         AgentConfig.HttpConfig config = agent.http();
-        blocked = List.copyOf(config.blockEndpoints());
-        writers = config.allowWriteHttpFrom();
+        blockedPrefixes = List.copyOf(config.blockEndpoints());
+        writeNetworks = config.allowWriteHttpFrom();
         hosts = new AllowedHosts(agent);
         trustedOrigin = config.responseHeaders().get("Access-Control-Allow-Origin");
     }
 
     boolean blocks(String path) {
-        for (String prefix : blocked) {
+        for (String prefix : blockedPrefixes) {
             if (path.startsWith(prefix)) {
                 return true;
             }
@@ -42,10 +42,10 @@ final class HttpAccessRules {
      * address, as on a Unix socket, is always permitted.
      */
     boolean mayWrite(@Nullable InetAddress client) {
-        if (writers.isEmpty() || client == null) {
+        if (writeNetworks.isEmpty() || client == null) {
             return true;
         }
-        return writers.stream().anyMatch(network -> network.contains(client));
+        return writeNetworks.stream().anyMatch(network -> network.contains(client));
     }
 
     /**
@@ -58,16 +58,16 @@ final class HttpAccessRules {
      *
      * @param client the client's address, or null on a Unix socket, which a web page cannot reach
      */
-    @Nullable String hostFault(
+    @Nullable String hostError(
             @Nullable InetAddress client, UnaryOperator<@Nullable String> headers) {
         String host = hostOf(headers);
-        boolean known =
-                hosts.isOwn(host)
+        boolean allowed =
+                hosts.isAllowed(host)
                         || !BrowserDetector.sent(headers)
                                 && (client == null
                                         || !client.isLoopbackAddress()
                                         || AllowedHosts.isPrivate(host));
-        return known
+        return allowed
                 ? null
                 : "Host \""
                         + host

@@ -51,7 +51,7 @@ public final class HttpApi implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HttpApi.class);
 
     /** How long {@link #close} waits for streaming responses to finish. */
-    private static final Duration PATIENCE = Duration.ofSeconds(1);
+    private static final Duration STREAM_CLOSE_TIMEOUT = Duration.ofSeconds(1);
 
     private static final int MIN_THREADS = 4;
     private static final int MAX_THREADS = 32;
@@ -64,7 +64,7 @@ public final class HttpApi implements AutoCloseable {
 
     private final RouteTable routes;
     private final ExecutorService virtualThreads = Executors.newVirtualThreadPerTaskExecutor();
-    private final Set<RequestCancellation> live = ConcurrentHashMap.newKeySet();
+    private final Set<RequestCancellation> openStreams = ConcurrentHashMap.newKeySet();
     private final AclCache tokens;
     private final HttpListeners listeners;
     private final Server jetty;
@@ -89,7 +89,7 @@ public final class HttpApi implements AutoCloseable {
                         config.http().limits().httpMaxConnsPerClient(),
                         FileDescriptorLimit.share(9));
         var writer = new ResponseWriter(config);
-        jetty = jetty();
+        jetty = createJetty();
         var services =
                 new Exchange.Services(
                         virtualThreads,
@@ -97,12 +97,12 @@ public final class HttpApi implements AutoCloseable {
                         dispatcher,
                         new JavalinRoutes(jetty, routes),
                         writer,
-                        live);
+                        openStreams);
         jetty.setHandler(new RootHandler(router, connections, services));
         listeners = new HttpListeners(jetty, config, connections);
     }
 
-    private Server jetty() {
+    private Server createJetty() {
         var threads = new QueuedThreadPool(MAX_THREADS, MIN_THREADS);
         threads.setName("http");
         threads.setReservedThreads(0);
@@ -137,8 +137,8 @@ public final class HttpApi implements AutoCloseable {
     }
 
     /** Returns the number of open streaming responses. */
-    int live() {
-        return live.size();
+    int openStreamCount() {
+        return openStreams.size();
     }
 
     /** Returns the port of the first plain HTTP listener, or -1 if there is none. */
@@ -164,9 +164,9 @@ public final class HttpApi implements AutoCloseable {
     /** Ends streaming responses and stops listening. Requests in progress are aborted. */
     @Override
     public void close() {
-        live.forEach(RequestCancellation::interrupt);
-        long end = System.nanoTime() + PATIENCE.toNanos();
-        while (!live.isEmpty() && System.nanoTime() < end) {
+        openStreams.forEach(RequestCancellation::cancel);
+        long deadlineNanos = System.nanoTime() + STREAM_CLOSE_TIMEOUT.toNanos();
+        while (!openStreams.isEmpty() && System.nanoTime() < deadlineNanos) {
             LockSupport.parkNanos(1_000_000);
         }
         try {

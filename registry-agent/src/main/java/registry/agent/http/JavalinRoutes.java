@@ -35,31 +35,31 @@ import registry.rpc.Header;
  * startup, and many agents never need them.
  */
 final class JavalinRoutes extends ContainerLifeCycle {
-    private static final String CALL = "registry.call";
+    private static final String CALL_ATTRIBUTE = "registry.call";
 
     /**
      * The value of the {@link #CALL_ATTRIBUTE}: the route's handler and the underlying Jetty
      * response.
      */
-    private record Call(Supplier<ApiResponse> handler, Sent response) {}
+    private record Call(Supplier<ApiResponse> handler, AbortableResponse response) {}
 
     /**
      * A response whose writes fail once it has been aborted. Javalin would otherwise complete a
      * truncated response normally.
      */
-    private static final class Sent extends Response.Wrapper {
-        private volatile @Nullable Exception cut;
+    private static final class AbortableResponse extends Response.Wrapper {
+        private volatile @Nullable Exception abortCause;
 
-        Sent(Request request, Response response) {
+        AbortableResponse(Request request, Response response) {
             super(request, response);
         }
 
         @Override
         public void write(boolean last, ByteBuffer content, Callback callback) {
-            if (cut == null) {
+            if (abortCause == null) {
                 super.write(last, content, callback);
             } else {
-                callback.failed(new EofException(cut));
+                callback.failed(new EofException(abortCause));
             }
         }
     }
@@ -88,12 +88,12 @@ final class JavalinRoutes extends ContainerLifeCycle {
             Route route,
             Supplier<ApiResponse> call)
             throws Exception {
-        var sent = new Sent(request, response);
-        request.setAttribute(CALL, new Call(call, sent));
+        var abortable = new AbortableResponse(request, response);
+        request.setAttribute(CALL_ATTRIBUTE, new Call(call, abortable));
         // Give Javalin the route's own path, because the request was matched by Go's routing
         // rules, which Javalin does not implement.
         HttpURI path = HttpURI.from(route.path());
-        context().handle(Request.serveAs(request, path), sent, callback);
+        context().handle(Request.serveAs(request, path), abortable, callback);
     }
 
     private synchronized ServletContextHandler context() {
@@ -122,39 +122,39 @@ final class JavalinRoutes extends ContainerLifeCycle {
                 config.routes.addHttpHandler(
                         HandlerType.findOrCreate(route.method()),
                         route.path(),
-                        JavalinRoutes::answer);
+                        JavalinRoutes::handle);
             }
         }
         config.routes.exception(Exception.class, JavalinRoutes::fail);
     }
 
-    private static void answer(Context context) throws IOException {
+    private static void handle(Context context) throws IOException {
         write(context, call(context).handler().get());
     }
 
     private static Call call(Context context) {
-        return (Call) context.req().getAttribute(CALL);
+        return (Call) context.req().getAttribute(CALL_ATTRIBUTE);
     }
 
-    private static void write(Context context, ApiResponse answer) throws IOException {
+    private static void write(Context context, ApiResponse result) throws IOException {
         HttpServletResponse response = context.res();
-        response.setStatus(answer.status());
-        response.setContentType(answer.contentType());
-        if (answer.contentType() != null) {
+        response.setStatus(result.status());
+        response.setContentType(result.contentType());
+        if (result.contentType() != null) {
             // Set the header directly to match Consul exactly. The servlet layer would remove a
             // space from it.
             call(context)
                     .response()
                     .getHeaders()
-                    .put(HttpHeader.CONTENT_TYPE, answer.contentType());
+                    .put(HttpHeader.CONTENT_TYPE, result.contentType());
         }
-        for (Header line : answer.headers()) {
-            response.addHeader(line.name(), line.value());
+        for (Header header : result.headers()) {
+            response.addHeader(header.name(), header.value());
         }
-        if (answer.content() == null) {
-            context.result(answer.body());
+        if (result.content() == null) {
+            context.result(result.body());
         } else {
-            answer.content().writeTo(context.minSizeForCompression(0).outputStream());
+            result.content().writeTo(context.minSizeForCompression(0).outputStream());
         }
     }
 
@@ -165,9 +165,9 @@ final class JavalinRoutes extends ContainerLifeCycle {
     private static void fail(Exception cause, Context context) {
         try {
             if (context.res().isCommitted()) {
-                call(context).response().cut = cause;
+                call(context).response().abortCause = cause;
             } else {
-                write(context, ApiResponse.of(Exchange.refusal(cause)));
+                write(context, ApiResponse.of(Exchange.toApiException(cause)));
             }
         } catch (IOException e) {
             // The client has disconnected.

@@ -22,7 +22,7 @@ import registry.rpc.ApiResponse;
  */
 final class PerClientConnectionLimiter implements Connection.Listener {
     /** How long an excess connection stays open to receive a request and the 429 response. */
-    private static final long REFUSED_IDLE_MILLIS = 2_000;
+    private static final long REJECTED_IDLE_TIMEOUT_MILLIS = 2_000;
 
     private final int limit;
     private final ConnectionLimiter<Connection> open;
@@ -32,9 +32,10 @@ final class PerClientConnectionLimiter implements Connection.Listener {
      * The client address of each connection. It is stored because a closed connection no longer
      * reports it.
      */
-    private final ConcurrentHashMap<Connection, InetAddress> counted = new ConcurrentHashMap<>();
+    private final ConcurrentHashMap<Connection, InetAddress> addressByConnection =
+            new ConcurrentHashMap<>();
 
-    private final Set<Connection> refused = ConcurrentHashMap.newKeySet();
+    private final Set<Connection> rejected = ConcurrentHashMap.newKeySet();
 
     /**
      * Creates a limiter.
@@ -42,11 +43,13 @@ final class PerClientConnectionLimiter implements Connection.Listener {
      * @param limit the maximum number of connections per client, or 0 for no limit
      * @param maxTotal the maximum number of connections from all clients
      */
-    PerClientConnectionLimiter(int limit, int most) {
+    PerClientConnectionLimiter(int limit, int maxTotal) {
         this.limit = limit;
         open =
                 new ConnectionLimiter<>(
-                        most, Integer.MAX_VALUE, connection -> connection.getEndPoint().close());
+                        maxTotal,
+                        Integer.MAX_VALUE,
+                        connection -> connection.getEndPoint().close());
     }
 
     @Override
@@ -57,20 +60,20 @@ final class PerClientConnectionLimiter implements Connection.Listener {
             return;
         }
         InetAddress network = ClientKey.of(client);
-        counted.put(connection, network);
+        addressByConnection.put(connection, network);
         open.take(network, connection);
         if (counts.merge(network, 1, Integer::sum) > limit && limit > 0) {
-            refused.add(connection);
-            connection.getEndPoint().setIdleTimeout(REFUSED_IDLE_MILLIS);
+            rejected.add(connection);
+            connection.getEndPoint().setIdleTimeout(REJECTED_IDLE_TIMEOUT_MILLIS);
         }
     }
 
     @Override
     public void onClosed(Connection connection) {
-        InetAddress client = counted.remove(connection);
+        InetAddress client = addressByConnection.remove(connection);
         if (client != null) {
             open.leave(client, connection);
-            refused.remove(connection);
+            rejected.remove(connection);
             release(client);
         }
     }
@@ -79,10 +82,10 @@ final class PerClientConnectionLimiter implements Connection.Listener {
      * Returns a 429 response if the request or its connection exceeds the limit, and otherwise
      * null.
      */
-    @Nullable ApiResponse refusal(Request request) {
+    @Nullable ApiResponse checkLimit(Request request) {
         ConnectionMetaData metaData = request.getConnectionMetaData();
         Connection connection = metaData.getConnection();
-        InetAddress client = counted.get(connection);
+        InetAddress client = addressByConnection.get(connection);
         if (client == null) {
             return null;
         }
@@ -90,7 +93,7 @@ final class PerClientConnectionLimiter implements Connection.Listener {
         boolean tooMany =
                 metaData.getHttpVersion() == HttpVersion.HTTP_2
                         ? addRequest(request, client)
-                        : !refused.isEmpty() && refused.contains(connection);
+                        : !rejected.isEmpty() && rejected.contains(connection);
         return tooMany
                 ? ApiResponse.text(
                                 429,

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 final class RequestCancellation {
 
     @GuardedBy("this")
-    private boolean isOver;
+    private boolean canceled;
 
     @GuardedBy("this")
     private @Nullable Thread thread;
@@ -21,7 +21,7 @@ final class RequestCancellation {
      */
     synchronized void begin() {
         thread = Thread.currentThread();
-        if (isOver) {
+        if (canceled) {
             thread.interrupt();
         }
     }
@@ -36,8 +36,8 @@ final class RequestCancellation {
      * Cancels the request, because the client has closed or half-closed the connection or the agent
      * is shutting down.
      */
-    synchronized void interrupt() {
-        isOver = true;
+    synchronized void cancel() {
+        canceled = true;
         if (thread != null) {
             thread.interrupt();
         }

@@ -7,7 +7,7 @@ import java.util.function.UnaryOperator;
 import org.eclipse.jetty.http.HttpFields;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
-import registry.agent.http.RouteMatch.Refused;
+import registry.agent.http.RouteMatch.Immediate;
 import registry.agent.http.route.AclCache;
 import registry.agent.http.route.ApiRequest;
 import registry.agent.http.route.QueryString;
@@ -26,8 +26,8 @@ import registry.rpc.RouteFlag;
  */
 final class RequestRouter {
     private static final ApiResponse BANNER = ApiResponse.text(200, "Consul Agent");
-    private static final ApiResponse UNKNOWN = ApiResponse.empty(404);
-    private static final ApiResponse NO_PAGE =
+    private static final ApiResponse NOT_FOUND = ApiResponse.empty(404);
+    private static final ApiResponse UI_DISABLED =
             ApiResponse.text(
                     404, "The web UI is disabled; to enable it, set ui_config { enabled = true }");
     private static final ApiResponse UNPRINTABLE = ApiResponse.empty(400);
@@ -36,25 +36,25 @@ final class RequestRouter {
      * The response to a KV write with a non-canonical path. It is not redirected, because clients
      * follow a redirect without the body and would store an empty value under another key.
      */
-    private static final ApiResponse NOT_CLEAN =
+    private static final ApiResponse NON_CANONICAL_KEY =
             ApiResponse.text(
                     400,
                     "The key contains an empty, \".\" or \"..\" segment; to write it "
                             + "anyway, send the header X-Registry-Path: exact");
 
-    private static final ApiResponse NOT_A_PATH = ApiResponse.text(400, "Bad path encoding");
+    private static final ApiResponse BAD_PATH = ApiResponse.text(400, "Bad path encoding");
 
-    private static final List<String> OTHER_CLUSTERS = List.of("peer", "sg", "sameness-group");
+    private static final List<String> PEERING_PARAMETERS = List.of("peer", "sg", "sameness-group");
 
     private final RouteTable routes;
     private final AgentConfig config;
-    private final HttpAccessRules guards;
+    private final HttpAccessRules accessRules;
     private final AclCache tokens;
 
     RequestRouter(RouteTable routes, AgentConfig config, AclCache tokens) {
         this.routes = routes;
         this.config = config;
-        this.guards = new HttpAccessRules(config);
+        this.accessRules = new HttpAccessRules(config);
         this.tokens = tokens;
     }
 
@@ -64,15 +64,15 @@ final class RequestRouter {
      * @param path the raw path, or null if the request target is not a path
      * @param query the raw query string, or null if there is none
      */
-    private record Head(
+    private record RequestInfo(
             String method,
             @Nullable String path,
             @Nullable String query,
             UnaryOperator<@Nullable String> headers,
             @Nullable InetAddress client) {
-        static Head of(org.eclipse.jetty.server.Request request) {
+        static RequestInfo of(org.eclipse.jetty.server.Request request) {
             HttpFields fields = request.getHeaders();
-            return new Head(
+            return new RequestInfo(
                     request.getMethod(),
                     request.getHttpURI().getPath(),
                     request.getHttpURI().getQuery(),
@@ -87,35 +87,35 @@ final class RequestRouter {
     }
 
     RouteMatch route(org.eclipse.jetty.server.Request request) {
-        Head head = Head.of(request);
-        String path = head.path == null ? null : UrlCodec.decodePath(head.path);
+        RequestInfo info = RequestInfo.of(request);
+        String path = info.path == null ? null : UrlCodec.decodePath(info.path);
         if (path == null || !path.startsWith("/")) {
-            return new Refused(NOT_A_PATH);
+            return new Immediate(BAD_PATH);
         }
         boolean isPrintable =
                 config.http().disableUnprintableCharFilter() || UrlCodec.isPrintable(path);
         if (!(isPrintable && UrlCodec.isClean(path))
-                && !namesRegistration(path)
-                && !"exact".equals(head.headers.apply("X-Registry-Path"))) {
-            if (isPrintable && head.isWrite() && path.startsWith("/v1/kv/")) {
-                return new Refused(NOT_CLEAN);
+                && !isRegistrationPath(path)
+                && !"exact".equals(info.headers.apply("X-Registry-Path"))) {
+            if (isPrintable && info.isWrite() && path.startsWith("/v1/kv/")) {
+                return new Immediate(NON_CANONICAL_KEY);
             }
-            return isPrintable ? redirect(head, UrlCodec.clean(path)) : new Refused(UNPRINTABLE);
+            return isPrintable ? redirect(info, UrlCodec.clean(path)) : new Immediate(UNPRINTABLE);
         }
-        String hostFault = guards.hostFault(head.client, head.headers);
-        if (hostFault == null) {
-            return route(head, path);
+        String hostError = accessRules.hostError(info.client, info.headers);
+        if (hostError == null) {
+            return route(info, path);
         }
         // A DNS rebinding attacker does not know a token, so a valid token exempts the request.
-        var rejected = new Refused(ApiResponse.text(403, hostFault));
-        String secret = tokens.isOn() ? sentToken(head) : "";
+        var rejected = new Immediate(ApiResponse.text(403, hostError));
+        String secret = tokens.isOn() ? sentToken(info) : "";
         return secret.isEmpty()
                 ? rejected
                 : new RouteMatch.Deferred(() -> {
                     try {
-                        return tokens.authenticates(secret) ? route(head, path) : rejected;
+                        return tokens.authenticates(secret) ? route(info, path) : rejected;
                     } catch (ApiException e) {
-                        return new Refused(ApiResponse.of(e));
+                        return new Immediate(ApiResponse.of(e));
                     }
                 });
     }
@@ -124,62 +124,65 @@ final class RequestRouter {
      * Returns the ACL token of a request, or an empty string if it has none or its query is
      * malformed.
      */
-    private static String sentToken(Head head) {
+    private static String sentToken(RequestInfo info) {
         try {
-            QueryString query = QueryString.parse(head.query);
-            return query == null ? "" : AclCache.sent(query, head.headers);
+            QueryString query = QueryString.parse(info.query);
+            return query == null ? "" : AclCache.sent(query, info.headers);
         } catch (ApiException tooManyParameters) {
             return "";
         }
     }
 
-    private RouteMatch route(Head head, String path) {
-        if (head.isWrite() && guards.isCrossSite(head.headers)) {
-            return new Refused(ApiResponse.text(403, "Cross-site write requests are not allowed"));
+    private RouteMatch route(RequestInfo info, String path) {
+        if (info.isWrite() && accessRules.isCrossSite(info.headers)) {
+            return new Immediate(
+                    ApiResponse.text(403, "Cross-site write requests are not allowed"));
         }
         RouteTable.Resource resource = routes.find(path);
         if (resource == null) {
             if (routes.lacksSlash(path)) {
-                return redirect(head, path + "/");
+                return redirect(info, path + "/");
             }
-            return new Refused(path.equals("/") ? BANNER : path.equals("/ui/") ? NO_PAGE : UNKNOWN);
+            return new Immediate(
+                    path.equals("/") ? BANNER : path.equals("/ui/") ? UI_DISABLED : NOT_FOUND);
         }
-        return route(head, path, resource);
+        return route(info, path, resource);
     }
 
     /**
      * Returns whether the path may end with a service or check ID. Such paths are not cleaned or
      * filtered, because an ID can contain any character and must remain possible to deregister.
      */
-    private static boolean namesRegistration(String path) {
+    private static boolean isRegistrationPath(String path) {
         return path.startsWith("/v1/agent/service/") || path.startsWith("/v1/agent/check/");
     }
 
-    private RouteMatch route(Head head, String path, RouteTable.Resource resource) {
-        String method = head.method;
+    private RouteMatch route(RequestInfo info, String path, RouteTable.Resource resource) {
+        String method = info.method;
         QueryString query;
         try {
-            query = QueryString.parse(head.query);
+            query = QueryString.parse(info.query);
         } catch (ApiException e) {
-            return new Refused(ApiResponse.of(e));
+            return new Immediate(ApiResponse.of(e));
         }
         if (query == null) {
-            return new Refused(ApiResponse.empty(500));
+            return new Immediate(ApiResponse.empty(500));
         }
-        if (guards.blocks(path)) {
-            return new Refused(ApiResponse.text(403, "Endpoint is blocked by agent configuration"));
+        if (accessRules.blocks(path)) {
+            return new Immediate(
+                    ApiResponse.text(403, "Endpoint is blocked by agent configuration"));
         }
         if (method.equals("OPTIONS")) {
-            return new Refused(ApiResponse.empty(200).with("Allow", resource.allow()));
+            return new Immediate(ApiResponse.empty(200).with("Allow", resource.allow()));
         }
         Route route = resource.byMethod().get(method);
         if (route == null) {
-            return new Refused(
+            return new Immediate(
                     ApiResponse.text(405, "method " + method + " not allowed")
                             .with("Allow", resource.allow()));
         }
-        if (head.isWrite() && !guards.mayWrite(head.client)) {
-            return new Refused(ApiResponse.text(403, "Access is restricted"));
+        if (info.isWrite() && !accessRules.mayWrite(info.client)) {
+            return new Immediate(ApiResponse.text(403, "Access is restricted"));
         }
         boolean pretty = config.node().devMode() || query.has("pretty");
         var request =
@@ -188,24 +191,24 @@ final class RequestRouter {
                         path,
                         resource.restOf(path),
                         query,
-                        head.headers,
-                        head.client,
-                        tokens.secret(query, head.headers),
+                        info.headers,
+                        info.client,
+                        tokens.secret(query, info.headers),
                         tokens.isOn() ? tokens : null,
                         pretty,
                         ApiRequest.NO_BODY,
                         InputStream.nullInputStream());
-        String tenancy = tenancyFault(request, route.is(RouteFlag.NAMESPACED));
+        String tenancy = tenancyError(request, route.is(RouteFlag.NAMESPACED));
         return tenancy == null
                 ? new RouteMatch.Routed(route, request)
-                : new Refused(ApiResponse.text(400, "Bad request: Invalid " + tenancy));
+                : new Immediate(ApiResponse.text(400, "Bad request: Invalid " + tenancy));
     }
 
     /**
      * Returns an error if the request names a non-default namespace or partition or a peer cluster,
      * and otherwise null.
      */
-    private static @Nullable String tenancyFault(ApiRequest request, boolean namespaced) {
+    private static @Nullable String tenancyError(ApiRequest request, boolean namespaced) {
         QueryString query = request.query();
         String namespace = request.header("X-Consul-Namespace");
         if (namespaced && query.has("ns") && !query.first("ns").equals("default")) {
@@ -217,7 +220,7 @@ final class RequestRouter {
         if (!query.first("partition").isEmpty() && !query.first("partition").equals("default")) {
             return "query parameter: \"partition\" - Partitions are a Consul Enterprise feature";
         }
-        for (String name : OTHER_CLUSTERS) {
+        for (String name : PEERING_PARAMETERS) {
             if (!query.first(name).isEmpty()) {
                 return "query parameter: \""
                         + name
@@ -227,9 +230,9 @@ final class RequestRouter {
         return null;
     }
 
-    private static RouteMatch redirect(Head head, String path) {
-        String query = head.query == null || head.query.isEmpty() ? "" : "?" + head.query;
+    private static RouteMatch redirect(RequestInfo info, String path) {
+        String query = info.query == null || info.query.isEmpty() ? "" : "?" + info.query;
         String location = PercentEncoding.path(path) + query;
-        return new Refused(ApiResponse.empty(301).with("Location", location));
+        return new Immediate(ApiResponse.empty(301).with("Location", location));
     }
 }

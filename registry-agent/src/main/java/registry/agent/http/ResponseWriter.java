@@ -24,44 +24,44 @@ final class ResponseWriter {
      * The largest body that is sent with {@code Content-Length}. Larger bodies are chunked, as in
      * Go's server.
      */
-    private static final int MAX_COUNTED = 2048;
+    private static final int MAX_UNCHUNKED_BYTES = 2048;
 
     private final Gzip gzip = new Gzip();
 
     /** The headers of every response, as in Consul 1.9.8. */
-    private final HttpFields common;
+    private final HttpFields commonHeaders;
 
     ResponseWriter(AgentConfig config) {
         HttpFields.Mutable fields = HttpFields.build();
         config.http()
                 .responseHeaders()
                 .forEach((name, value) -> fields.add(new PreEncodedHttpField(name, value)));
-        boolean isDenied = config.acl().server().defaultPolicy() == DefaultPolicy.DENY;
+        boolean deniesByDefault = config.acl().server().defaultPolicy() == DefaultPolicy.DENY;
         fields.add(new PreEncodedHttpField("Vary", "Accept-Encoding"));
         fields.add(
                 new PreEncodedHttpField(
-                        "X-Consul-Default-Acl-Policy", isDenied ? "deny" : "allow"));
+                        "X-Consul-Default-Acl-Policy", deniesByDefault ? "deny" : "allow"));
         if (config.wan().translateAddrs()) {
             fields.add(new PreEncodedHttpField("X-Consul-Translate-Addresses", "true"));
         }
-        common = fields.asImmutable();
+        commonHeaders = fields.asImmutable();
     }
 
     /**
      * Returns an in-memory response, compressed if it is large enough and the client accepts gzip.
      */
-    ApiResponse packed(Request request, ApiResponse answer) {
-        return answer.body().length >= Gzip.MIN_BYTES && Gzip.isAccepted(request, answer)
-                ? answer.withBody(gzip.zip(answer.body())).with("Content-Encoding", "gzip")
-                : answer;
+    ApiResponse compress(Request request, ApiResponse result) {
+        return result.body().length >= Gzip.MIN_BYTES && Gzip.isAccepted(request, result)
+                ? result.withBody(gzip.compress(result.body())).with("Content-Encoding", "gzip")
+                : result;
     }
 
     /** Sends an in-memory response without blocking. */
-    void send(Request request, Response response, Callback callback, ApiResponse answer) {
-        ApiResponse packed = packed(request, answer);
-        head(response, packed);
-        byte[] body = packed.body();
-        if (body.length > MAX_COUNTED) {
+    void send(Request request, Response response, Callback callback, ApiResponse result) {
+        ApiResponse compressed = compress(request, result);
+        setHeaders(response, compressed);
+        byte[] body = compressed.body();
+        if (body.length > MAX_UNCHUNKED_BYTES) {
             response.getHeaders().put(HttpHeader.TRANSFER_ENCODING, "chunked");
         } else {
             response.getHeaders().put(HttpHeader.CONTENT_LENGTH, body.length);
@@ -70,8 +70,8 @@ final class ResponseWriter {
     }
 
     /** Sets the status and headers of a streamed response and returns the stream for its body. */
-    OutputStream stream(Response response, ApiResponse head) {
-        head(response, head);
+    OutputStream stream(Response response, ApiResponse result) {
+        setHeaders(response, result);
         // Force chunked encoding. With "Connection: close", Jetty would delimit the body by
         // closing the connection, and the client could not detect truncation.
         response.getHeaders().put(HttpHeader.TRANSFER_ENCODING, "chunked");
@@ -79,23 +79,23 @@ final class ResponseWriter {
     }
 
     /** Adds the headers that every response has. */
-    void begin(Response response) {
-        response.getHeaders().add(common);
+    void addCommonHeaders(Response response) {
+        response.getHeaders().add(commonHeaders);
     }
 
     /**
      * Sets the status and the headers, except {@code Content-Length} and {@code Transfer-Encoding}.
      */
-    private void head(Response response, ApiResponse answer) {
-        response.setStatus(answer.status());
-        begin(response);
+    private void setHeaders(Response response, ApiResponse result) {
+        response.setStatus(result.status());
+        addCommonHeaders(response);
         HttpFields.Mutable fields = response.getHeaders();
-        String type = answer.contentType();
+        String type = result.contentType();
         if (type != null) {
             fields.put(HttpHeader.CONTENT_TYPE, type);
         }
-        for (Header line : answer.headers()) {
-            fields.add(new HttpField(line.name(), line.value()));
+        for (Header header : result.headers()) {
+            fields.add(new HttpField(header.name(), header.value()));
         }
     }
 }

@@ -8,7 +8,7 @@ import org.eclipse.jetty.server.Response;
 import org.eclipse.jetty.util.Callback;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.agent.http.RouteMatch.Refused;
+import registry.agent.http.RouteMatch.Immediate;
 import registry.agent.http.RouteMatch.Routed;
 import registry.api.json.GoDuration;
 import registry.rpc.ApiResponse;
@@ -39,7 +39,7 @@ final class RootHandler extends Handler.Abstract {
      * Writes an access log entry at DEBUG level when the request completes, which helps to trace
      * unexpected changes to a client.
      */
-    private static void log(Request request, Routed routed) {
+    private static void logAccess(Request request, Routed routed) {
         if (LOG.isDebugEnabled()) {
             String query = routed.request().query().without("token").encoded();
             // Log only the route for ACL requests, because legacy clients put the token secret in
@@ -64,9 +64,9 @@ final class RootHandler extends Handler.Abstract {
 
     @Override
     public boolean handle(Request request, Response response, Callback callback) {
-        ApiResponse refusal = connections.refusal(request);
-        if (refusal != null) {
-            services.writer().send(request, response, callback, refusal);
+        ApiResponse rejection = connections.checkLimit(request);
+        if (rejection != null) {
+            services.writer().send(request, response, callback, rejection);
             return true;
         }
         dispatch(router.route(request), request, response, callback);
@@ -86,24 +86,24 @@ final class RootHandler extends Handler.Abstract {
                                     Response.writeError(request, response, callback, e);
                                 }
                             });
-            case Refused(ApiResponse answer) when BodyReader.hasBody(request) ->
+            case Immediate(ApiResponse result) when BodyReader.hasBody(request) ->
                     services.execute(
                             request,
                             () -> {
-                                boolean stays = BodyReader.skip(request);
+                                boolean keepAlive = BodyReader.drain(request);
                                 services.writer()
                                         .send(
                                                 request,
                                                 response,
                                                 callback,
-                                                stays
-                                                        ? answer
-                                                        : answer.with("Connection", "close"));
+                                                keepAlive
+                                                        ? result
+                                                        : result.with("Connection", "close"));
                             });
-            case Refused(ApiResponse answer) ->
-                    services.writer().send(request, response, callback, answer);
+            case Immediate(ApiResponse result) ->
+                    services.writer().send(request, response, callback, result);
             case Routed routed -> {
-                log(request, routed);
+                logAccess(request, routed);
                 new Exchange(services, request, response, callback, routed).start();
             }
         }

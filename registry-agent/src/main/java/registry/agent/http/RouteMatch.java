@@ -9,7 +9,7 @@ import registry.rpc.ApiResponse;
 /** The result of routing a request. */
 sealed interface RouteMatch {
     /** A response that is sent without calling a handler, such as an error or a redirect. */
-    record Refused(ApiResponse answer) implements RouteMatch {}
+    record Immediate(ApiResponse response) implements RouteMatch {}
 
     /** A result that depends on a blocking lookup, such as resolving the request's token. */
     record Deferred(Supplier<RouteMatch> lookup) implements RouteMatch {}

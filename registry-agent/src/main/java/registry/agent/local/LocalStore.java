@@ -113,7 +113,7 @@ public final class LocalStore implements WatchStore {
                         : storedId.isEmpty() ? UUID.randomUUID().toString() : storedId;
         if (!id.equals(storedId)) {
             store.put(NodeStore.LOCAL, NODE_ID, id.getBytes(StandardCharsets.UTF_8), true);
-            store.copies().keep(NodeStore.LOCAL, NODE_ID, id.getBytes(StandardCharsets.UTF_8));
+            store.backups().put(NodeStore.LOCAL, NODE_ID, id.getBytes(StandardCharsets.UTF_8));
         }
         return id;
     }
@@ -170,7 +170,7 @@ public final class LocalStore implements WatchStore {
                         backedUp.add(new RowBackups.Row(NodeStore.LOCAL, key, value));
                     }
                 });
-        store.copies().keepOnly(NodeStore.LOCAL, backedUp);
+        store.backups().replaceAll(NodeStore.LOCAL, backedUp);
         boolean resultsLost = store.get(NodeStore.LOCAL, utf8(RESULTS_LOST)) != null;
         return new Stored(services, checks, results, resultsLost);
     }
@@ -297,7 +297,7 @@ public final class LocalStore implements WatchStore {
                     false);
             rows.forEach((key, value) -> {
                 if (isBackedUp(utf8(key))) {
-                    store.copies().keep(NodeStore.LOCAL, utf8(key), value);
+                    store.backups().put(NodeStore.LOCAL, utf8(key), value);
                 }
             });
         }

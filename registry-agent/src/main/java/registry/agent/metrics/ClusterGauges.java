@@ -19,8 +19,8 @@ public record ClusterGauges(
     @Override
     public void read(Sink sink) {
         var members = membership.members();
-        sink.put("members.clients", alive(members, "node"), "datacenter", datacenter);
-        sink.put("members.servers", alive(members, "consul"), "datacenter", datacenter);
+        sink.put("members.clients", countAlive(members, "node"), "datacenter", datacenter);
+        sink.put("members.servers", countAlive(members, "consul"), "datacenter", datacenter);
         var sections = stats.get();
         SortedMap<String, String> raft = sections.get("raft");
         if (raft != null) {
@@ -39,7 +39,7 @@ public record ClusterGauges(
         }
     }
 
-    private static long alive(Iterable<Member> members, String role) {
+    private static long countAlive(Iterable<Member> members, String role) {
         long count = 0;
         for (Member member : members) {
             if (member.status() == Member.ALIVE && role.equals(member.tags().get("role"))) {

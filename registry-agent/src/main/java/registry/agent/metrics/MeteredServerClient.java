@@ -37,29 +37,29 @@ public final class MeteredServerClient implements ServerClient.Forwarding {
     public ApiResponse call(ServerRequest request) throws InterruptedException {
         if (!request.isWrite()) {
             queries.count();
-            return counted(request);
+            return callAndCount(request);
         }
         String name = request.route().timerName();
-        long begin = System.nanoTime();
+        long startNanos = System.nanoTime();
         try {
-            return counted(request);
+            return callAndCount(request);
         } finally {
             if (!name.isEmpty()) {
-                metrics.sample(name).measureSince(begin);
+                metrics.sample(name).measureSince(startNanos);
             }
         }
     }
 
     @Override
     public @Nullable ApiResponse tryQuery(ServerRequest request) {
-        ApiResponse reply = serverClient.tryQuery(request);
-        if (reply != null) {
+        ApiResponse response = serverClient.tryQuery(request);
+        if (response != null) {
             queries.count();
         }
-        return reply;
+        return response;
     }
 
-    private ApiResponse counted(ServerRequest request) throws InterruptedException {
+    private ApiResponse callAndCount(ServerRequest request) throws InterruptedException {
         if (calls == null) {
             return serverClient.call(request);
         }

@@ -48,8 +48,8 @@ public final class Metrics {
 
         SortedMap<String, String> labelMap() {
             var map = new TreeMap<String, String>();
-            for (int at = 0; at < labels.size(); at += 2) {
-                map.put(labels.get(at), labels.get(at + 1));
+            for (int i = 0; i < labels.size(); i += 2) {
+                map.put(labels.get(i), labels.get(i + 1));
             }
             return map;
         }
@@ -57,7 +57,7 @@ public final class Metrics {
 
     public record Gauge(String name, double value, SortedMap<String, String> labels) {
         private String line() {
-            return "'%s': %.3f".formatted(flat(name, labels), value);
+            return "'%s': %.3f".formatted(flattenLabels(name, labels), value);
         }
     }
 
@@ -74,12 +74,12 @@ public final class Metrics {
             SortedMap<String, String> labels) {
         private String line() {
             return "'%s': Count: %d Min: %.3f Mean: %.3f Max: %.3f Stddev: %.3f Sum: %.3f"
-                    .formatted(flat(name, labels), count, min, mean, max, stddev, sum);
+                    .formatted(flattenLabels(name, labels), count, min, mean, max, stddev, sum);
         }
     }
 
     /** The response body of {@code /v1/agent/metrics}. {@code points} is always empty. */
-    public record Finished(
+    public record Report(
             String timestamp,
             List<Gauge> gauges,
             List<String> points,
@@ -155,7 +155,7 @@ public final class Metrics {
 
     private Series series(boolean quantiles) {
         // Statsd also needs the individual values.
-        return new Series(clock, quantiles && (isForPrometheus() || telemetry.targets().any()));
+        return new Series(clock, quantiles && (isPrometheusEnabled() || telemetry.targets().any()));
     }
 
     private Name name(String name, String... labels) {
@@ -166,26 +166,27 @@ public final class Metrics {
         return telemetry.prefix().isEmpty() ? name : telemetry.prefix() + "." + name;
     }
 
-    public boolean isForPrometheus() {
+    public boolean isPrometheusEnabled() {
         return telemetry.prometheusRetention().isPositive();
     }
 
     /**
      * Returns the metrics of the last completed interval, or of the current one just after startup.
      */
-    public Finished finished() {
-        long present = clock.millis() / INTERVAL_MILLIS;
-        long shown = present == firstInterval ? present : present - 1;
-        return new Finished(
-                TIME.format(Instant.ofEpochMilli(shown * INTERVAL_MILLIS)),
+    public Report report() {
+        long currentInterval = clock.millis() / INTERVAL_MILLIS;
+        long reportedInterval =
+                currentInterval == firstInterval ? currentInterval : currentInterval - 1;
+        return new Report(
+                TIME.format(Instant.ofEpochMilli(reportedInterval * INTERVAL_MILLIS)),
                 gauges(),
                 List.of(),
-                intervals(counters, shown),
-                intervals(samples, shown));
+                intervals(counters, reportedInterval),
+                intervals(samples, reportedInterval));
     }
 
     public void log() {
-        Finished all = finished();
+        Report all = report();
         String time = "[" + all.timestamp() + "]";
         all.gauges().forEach(gauge -> LOG.info("{}[G] {}", time, gauge.line()));
         all.counters().forEach(counter -> LOG.info("{}[C] {}", time, counter.line()));
@@ -201,14 +202,14 @@ public final class Metrics {
 
     /** Returns the counters and samples of the last completed interval, and the current gauges. */
     List<Value> values() {
-        long shown = clock.millis() / INTERVAL_MILLIS - 1;
+        long reportedInterval = clock.millis() / INTERVAL_MILLIS - 1;
         var values = new ArrayList<Value>();
         gauges().forEach(gauge ->
                 values.add(new Value(gauge.name(), gauge.labels(), gauge.value(), "g")));
-        intervals(counters, shown)
+        intervals(counters, reportedInterval)
                 .forEach(all -> values.add(new Value(all.name(), all.labels(), all.sum(), "c")));
         samples.forEach((name, series) -> {
-            int count = series.window(shown).count();
+            int count = series.window(reportedInterval).count();
             double[] sample = series.sample(Math.min(count, MAX_STATSD_VALUES));
             String type = sample.length < count ? "ms|@" + (double) sample.length / count : "ms";
             for (double value : sample) {
@@ -219,14 +220,14 @@ public final class Metrics {
     }
 
     /** Appends the label values to the name, for sinks that do not support labels. */
-    static String flat(String name, SortedMap<String, String> labels) {
+    static String flattenLabels(String name, SortedMap<String, String> labels) {
         return labels.isEmpty() ? name : name + "." + String.join(".", labels.values());
     }
 
-    private static List<Interval> intervals(Map<Name, Series> all, long shown) {
+    private static List<Interval> intervals(Map<Name, Series> all, long reportedInterval) {
         var list = new ArrayList<Interval>();
         all.forEach((name, series) -> {
-            Series.Window window = series.window(shown);
+            Series.Window window = series.window(reportedInterval);
             if (window.count() > 0) {
                 list.add(interval(name, window));
             }
@@ -255,7 +256,7 @@ public final class Metrics {
                     String full = prefixed(host.isEmpty() ? name : host + "." + name);
                     list.add(new Gauge(full, value, name(name, labels).labelMap()));
                 };
-        gauges.forEach(some -> some.read(sink));
+        gauges.forEach(source -> source.read(sink));
         return list;
     }
 

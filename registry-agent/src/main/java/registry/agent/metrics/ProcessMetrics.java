@@ -23,7 +23,7 @@ public final class ProcessMetrics implements Metrics.Gauges {
     @Override
     public void read(Sink sink) {
         MemoryUsage heap = ManagementFactory.getMemoryMXBean().getHeapMemoryUsage();
-        MemoryUsage other = ManagementFactory.getMemoryMXBean().getNonHeapMemoryUsage();
+        MemoryUsage nonHeap = ManagementFactory.getMemoryMXBean().getNonHeapMemoryUsage();
         long runs = 0;
         long pauseMillis = 0;
         for (GarbageCollectorMXBean collector : ManagementFactory.getGarbageCollectorMXBeans()) {
@@ -32,7 +32,7 @@ public final class ProcessMetrics implements Metrics.Gauges {
         }
         sink.put("runtime.alloc_bytes", heap.getUsed());
         sink.put("runtime.num_threads", ManagementFactory.getThreadMXBean().getThreadCount());
-        sink.put("runtime.sys_bytes", heap.getCommitted() + other.getCommitted());
+        sink.put("runtime.sys_bytes", heap.getCommitted() + nonHeap.getCommitted());
         sink.put("runtime.total_gc_pause_ns", pauseMillis * 1e6);
         sink.put("runtime.total_gc_runs", runs);
         sink.put("jvm.heap_max_bytes", heap.getMax());

@@ -12,48 +12,49 @@ final class PrometheusFormatter {
     private static final double[] QUANTILES = {0.5, 0.9, 0.99};
 
     private final StringBuilder out = new StringBuilder();
-    private final Set<String> headed = new HashSet<>();
+    private final Set<String> describedNames = new HashSet<>();
 
     void gauge(String name, SortedMap<String, String> labels, double value) {
-        line(head(name, "gauge"), labels, "", value);
+        writeSample(writeHeader(name, "gauge"), labels, "", value);
     }
 
     void counter(String name, SortedMap<String, String> labels, double total) {
-        line(head(name, "counter"), labels, "", total);
+        writeSample(writeHeader(name, "counter"), labels, "", total);
     }
 
     void summary(String name, SortedMap<String, String> labels, Series series) {
-        String plain = head(name, "summary");
+        String sanitized = writeHeader(name, "summary");
         double[] values = series.quantiles(QUANTILES);
         for (int i = 0; i < QUANTILES.length; i++) {
-            line(plain, labels, "quantile=\"" + QUANTILES[i] + "\"", values[i]);
+            writeSample(sanitized, labels, "quantile=\"" + QUANTILES[i] + "\"", values[i]);
         }
-        line(plain + "_sum", labels, "", series.totalSum());
-        line(plain + "_count", labels, "", series.totalCount());
+        writeSample(sanitized + "_sum", labels, "", series.totalSum());
+        writeSample(sanitized + "_count", labels, "", series.totalCount());
     }
 
     /**
      * Writes the HELP and TYPE lines on the first use of a name, and returns the sanitized name.
      * All series with the same name must be written consecutively.
      */
-    private String head(String name, String type) {
-        String plain = plain(name);
-        if (headed.add(plain)) {
+    private String writeHeader(String name, String type) {
+        String sanitized = sanitize(name);
+        if (describedNames.add(sanitized)) {
             out.append("# HELP ")
-                    .append(plain)
+                    .append(sanitized)
                     .append(' ')
-                    .append(MetricHelp.find(name).orElse(plain))
+                    .append(MetricHelp.find(name).orElse(sanitized))
                     .append('\n');
-            out.append("# TYPE ").append(plain).append(' ').append(type).append('\n');
+            out.append("# TYPE ").append(sanitized).append(' ').append(type).append('\n');
         }
-        return plain;
+        return sanitized;
     }
 
-    private void line(String name, SortedMap<String, String> labels, String more, double value) {
+    private void writeSample(
+            String name, SortedMap<String, String> labels, String extraLabel, double value) {
         var all = new ArrayList<String>();
-        labels.forEach((label, text) -> all.add(plain(label) + "=\"" + escape(text) + "\""));
-        if (!more.isEmpty()) {
-            all.add(more);
+        labels.forEach((label, text) -> all.add(sanitize(label) + "=\"" + escape(text) + "\""));
+        if (!extraLabel.isEmpty()) {
+            all.add(extraLabel);
         }
         out.append(name).append(all.isEmpty() ? "" : "{" + String.join(",", all) + "}");
         out.append(' ').append(number(value)).append('\n');
@@ -69,9 +70,11 @@ final class PrometheusFormatter {
     }
 
     /** Replaces characters that Prometheus does not allow in names with underscores. */
-    private static String plain(String name) {
-        String plain = name.replaceAll("[^a-zA-Z0-9_:]", "_");
-        return Character.isDigit(plain.isEmpty() ? '_' : plain.charAt(0)) ? "_" + plain : plain;
+    private static String sanitize(String name) {
+        String sanitized = name.replaceAll("[^a-zA-Z0-9_:]", "_");
+        return Character.isDigit(sanitized.isEmpty() ? '_' : sanitized.charAt(0))
+                ? "_" + sanitized
+                : sanitized;
     }
 
     private static String escape(String value) {

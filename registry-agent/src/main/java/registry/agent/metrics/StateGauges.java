@@ -50,14 +50,14 @@ public record StateGauges(ServerClient server, String datacenter) implements Met
 
     /** Reports whether the cluster is healthy, and the number of services in each problem state. */
     private void readHealth(Sink sink) throws InterruptedException {
-        HealthSummary judgement = Json.read(server.call(SUMMARY).body(), HealthSummary.class);
-        sink.put("health.healthy", judgement.state() == HealthSummary.State.HEALTHY ? 1 : 0);
+        HealthSummary summary = Json.read(server.call(SUMMARY).body(), HealthSummary.class);
+        sink.put("health.healthy", summary.state() == HealthSummary.State.HEALTHY ? 1 : 0);
         for (var state : List.of("down", "flapping", "degraded", "maintenance")) {
             sink.put(
                     "health.services",
-                    judgement.problems().stream()
-                            .filter(each -> each.kind() == HealthSummary.Subject.SERVICE)
-                            .filter(each -> each.state().jsonValue().equals(state))
+                    summary.problems().stream()
+                            .filter(problem -> problem.kind() == HealthSummary.Subject.SERVICE)
+                            .filter(problem -> problem.state().jsonValue().equals(state))
                             .count(),
                     "state",
                     state);

@@ -26,9 +26,9 @@ public final class StatsdReporter implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(StatsdReporter.class);
 
     /** The UDP payload size that fits into one Ethernet frame. */
-    private static final int MAX_PACKET = 1_400;
+    private static final int MAX_PACKET_BYTES = 1_400;
 
-    private static final int CONNECT_MILLIS = 5_000;
+    private static final int CONNECT_TIMEOUT_MILLIS = 5_000;
 
     private final Metrics metrics;
     private final MetricsTargets to;
@@ -80,23 +80,24 @@ public final class StatsdReporter implements AutoCloseable {
         if (statsite != null) {
             try (var socket = new Socket()) {
                 socket.connect(
-                        new InetSocketAddress(statsite.host(), statsite.port()), CONNECT_MILLIS);
+                        new InetSocketAddress(statsite.host(), statsite.port()),
+                        CONNECT_TIMEOUT_MILLIS);
                 socket.getOutputStream().write(String.join("", lines).getBytes(UTF_8));
             }
         }
     }
 
-    private static void sendPackets(HostPort to, List<String> lines) throws IOException {
+    private static void sendPackets(HostPort target, List<String> lines) throws IOException {
         // Resolve the name each time, because its address may have changed.
-        InetAddress address = InetAddress.getByName(to.host());
+        InetAddress address = InetAddress.getByName(target.host());
         try (var socket = new DatagramSocket()) {
             var packet = new StringBuilder();
             for (int i = 0; i < lines.size(); i++) {
                 packet.append(lines.get(i));
                 if (i + 1 == lines.size()
-                        || packet.length() + lines.get(i + 1).length() > MAX_PACKET) {
+                        || packet.length() + lines.get(i + 1).length() > MAX_PACKET_BYTES) {
                     byte[] bytes = packet.toString().getBytes(UTF_8);
-                    socket.send(new DatagramPacket(bytes, bytes.length, address, to.port()));
+                    socket.send(new DatagramPacket(bytes, bytes.length, address, target.port()));
                     packet.setLength(0);
                 }
             }
@@ -105,12 +106,12 @@ public final class StatsdReporter implements AutoCloseable {
 
     /** Formats a statsd line, with the label values appended to the name. */
     private static String line(Metrics.Value value) {
-        return line(Metrics.flat(value.name(), value.labels()), value);
+        return line(Metrics.flattenLabels(value.name(), value.labels()), value);
     }
 
     private static String line(String name, Metrics.Value value) {
-        String plain = name.replaceAll("[:| \n]", "_");
-        return String.format(Locale.ROOT, "%s:%f|%s\n", plain, value.value(), value.type());
+        String sanitized = name.replaceAll("[:| \n]", "_");
+        return String.format(Locale.ROOT, "%s:%f|%s\n", sanitized, value.value(), value.type());
     }
 
     /**

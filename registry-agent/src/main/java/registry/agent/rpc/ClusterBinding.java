@@ -24,7 +24,7 @@ import registry.common.os.DurableFiles;
 import registry.rpc.encryption.Keyring;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.ServerIdentity;
-import registry.rpc.membership.ServerMonitor;
+import registry.rpc.membership.ServerIdentityPoller;
 import registry.rpc.transport.Transport;
 import registry.rpc.transport.TransportTls;
 
@@ -46,7 +46,7 @@ public final class ClusterBinding implements AutoCloseable {
     private final MembershipView members;
     private final ClusterSelector selector;
     private final Transport transport;
-    private final ServerMonitor monitor;
+    private final ServerIdentityPoller monitor;
     private final Semaphore changed = new Semaphore(0);
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final Thread thread = Thread.ofVirtual().name("cluster-binding").unstarted(this::run);
@@ -98,7 +98,7 @@ public final class ClusterBinding implements AutoCloseable {
         voters = stored.voters();
         selector = new ClusterSelector(selection, System.nanoTime());
         transport = new Transport(this::clusterId, tls, keys);
-        monitor = new ServerMonitor(transport, datacenter, nodeId, changed::release);
+        monitor = new ServerIdentityPoller(transport, datacenter, nodeId, changed::release);
         members.onChange(changed::release);
         thread.start();
     }
@@ -134,7 +134,8 @@ public final class ClusterBinding implements AutoCloseable {
      * not use the voters, because no member would detect its failure.
      */
     Map<String, MembershipView.State> serverAddresses() {
-        Map<String, MembershipView.State> addresses = ServerMonitor.proposedAddresses(members);
+        Map<String, MembershipView.State> addresses =
+                ServerIdentityPoller.proposedAddresses(members);
         if (members.all().size() > 1) {
             voters.forEach(address -> addresses.putIfAbsent(address, MembershipView.State.FAILED));
         }
@@ -159,11 +160,12 @@ public final class ClusterBinding implements AutoCloseable {
     /** Returns the reason if servers respond but none of them belongs to this agent's cluster. */
     Optional<String> problem() {
         List<ServerIdentity> responding =
-                monitor.responses().stream().map(ServerMonitor.Response::server).toList();
-        String own = clusterId();
+                monitor.responses().stream().map(ServerIdentityPoller.Response::server).toList();
+        String localClusterId = clusterId();
         if (responding.isEmpty()
-                || !own.isEmpty()
-                        && responding.stream().anyMatch(server -> server.clusterId().equals(own))) {
+                || !localClusterId.isEmpty()
+                        && responding.stream()
+                                .anyMatch(server -> server.clusterId().equals(localClusterId))) {
             return Optional.empty();
         }
         String others =
@@ -181,11 +183,11 @@ public final class ClusterBinding implements AutoCloseable {
             return Optional.of("the servers that respond have not formed a cluster yet");
         }
         return Optional.of(
-                own.isEmpty()
+                localClusterId.isEmpty()
                         ? "this agent has not selected a cluster: %s. Set retry_join to the servers of one cluster"
                                 .formatted(others)
                         : "this agent belongs to cluster %s, whose servers do not respond, and %s. To move this agent, run \"registry leave\" and start it again with retry_join set to the servers of the other cluster"
-                                .formatted(own, others));
+                                .formatted(localClusterId, others));
     }
 
     private void run() {
@@ -194,7 +196,7 @@ public final class ClusterBinding implements AutoCloseable {
             while (true) {
                 if (wasSettled) {
                     // Idle time does not count toward the timeouts for this cluster's servers.
-                    selector.ownServersAreAlive(System.nanoTime());
+                    selector.markLocalServersAlive(System.nanoTime());
                 }
                 wasSettled = updateOrLog();
                 if (wasSettled) {

@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.Predecessor;
 import registry.rpc.membership.ServerIdentity;
-import registry.rpc.membership.ServerMonitor.Response;
+import registry.rpc.membership.ServerIdentityPoller.Response;
 
 /**
  * The rules that decide which cluster a client agent belongs to.
@@ -60,12 +60,12 @@ final class ClusterSelector {
     private final Map<String, Long> firstSeen = new HashMap<>();
 
     private String clusterId;
-    private long ownSeenAt;
+    private long lastLocalResponseNanos;
 
     ClusterSelector(Selection stored, long now) {
         clusterId = stored.clusterId();
         rejected = new LinkedHashSet<>(stored.rejected());
-        ownSeenAt = now;
+        lastLocalResponseNanos = now;
     }
 
     Selection selection() {
@@ -75,8 +75,8 @@ final class ClusterSelector {
     /**
      * Treats this cluster's servers as alive until now, for a period in which they were not polled.
      */
-    void ownServersAreAlive(long now) {
-        ownSeenAt = now;
+    void markLocalServersAlive(long now) {
+        lastLocalResponseNanos = now;
     }
 
     /** Returns whether gossip shows live servers of this agent's cluster, and of no other. */
@@ -119,19 +119,19 @@ final class ClusterSelector {
                     });
             return;
         }
-        List<Response> own =
+        List<Response> localResponses =
                 responses.stream()
                         .filter(response -> response.server().clusterId().equals(clusterId))
                         .toList();
-        if (!own.isEmpty()) {
-            ownSeenAt = now;
+        if (!localResponses.isEmpty()) {
+            lastLocalResponseNanos = now;
         }
         firstSeen.keySet().retainAll(others.stream().map(ServerIdentity::clusterId).toList());
-        others.forEach(other -> rejectIfConcurrent(other, own, now));
+        others.forEach(other -> rejectIfConcurrent(other, localResponses, now));
 
-        long silence = now - ownSeenAt;
+        long unresponsiveNanos = now - lastLocalResponseNanos;
         for (ServerIdentity other : others) {
-            if (silence >= SUCCESSOR_TIMEOUT.toNanos()
+            if (unresponsiveNanos >= SUCCESSOR_TIMEOUT.toNanos()
                     && other.claimOn(clusterId).isPresent()
                     && !rejected.contains(other.clusterId())) {
                 log.warn(
@@ -144,7 +144,7 @@ final class ClusterSelector {
             }
         }
         for (ServerIdentity other : others) {
-            if (silence >= ADOPTION_TIMEOUT.toNanos()
+            if (unresponsiveNanos >= ADOPTION_TIMEOUT.toNanos()
                     && joinTargets.contains(other.nodeId())
                     && !rejected.contains(other.clusterId())) {
                 log.warn(
@@ -165,16 +165,16 @@ final class ClusterSelector {
 
     private void select(String id, long now) {
         clusterId = id;
-        ownSeenAt = now;
+        lastLocalResponseNanos = now;
         firstSeen.clear();
     }
 
     /** Rejects a cluster if one of the agent's own servers has responded since it appeared. */
-    private void rejectIfConcurrent(ServerIdentity other, List<Response> own, long now) {
+    private void rejectIfConcurrent(ServerIdentity other, List<Response> localResponses, long now) {
         long since = firstSeen.computeIfAbsent(other.clusterId(), _ -> now);
         Optional<Predecessor> claim = other.claimOn(clusterId);
         boolean isConcurrent =
-                own.stream()
+                localResponses.stream()
                         .anyMatch(response ->
                                 response.requestedAt() - since > 0
                                         && claim.map(response.server()::disproves).orElse(true));
@@ -235,11 +235,11 @@ final class ClusterSelector {
     }
 
     private static void retainMostFrequent(Set<String> candidates, Collection<String> occurrences) {
-        int most =
+        int maxFrequency =
                 candidates.stream()
                         .mapToInt(id -> Collections.frequency(occurrences, id))
                         .max()
                         .orElse(0);
-        candidates.removeIf(id -> Collections.frequency(occurrences, id) < most);
+        candidates.removeIf(id -> Collections.frequency(occurrences, id) < maxFrequency);
     }
 }

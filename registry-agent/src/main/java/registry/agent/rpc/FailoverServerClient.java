@@ -25,47 +25,50 @@ import registry.server.health.HealthEndpoint;
  * changes the index.
  */
 public record FailoverServerClient(ServerClient serverClient) implements ServerClient.Forwarding {
-    private static final String NAME = "any";
-    private static final int BITS = 6;
-    private static final int MOST = (1 << BITS) - 1;
+    private static final String ANY_DATACENTER = "any";
+    private static final int DATACENTER_BITS = 6;
+    private static final int DATACENTER_MASK = (1 << DATACENTER_BITS) - 1;
 
-    public static boolean isKnown(ServerClient own, String datacenter) {
-        return datacenter.equals(NAME) || own.datacenters().contains(datacenter);
+    public static boolean isKnown(ServerClient servers, String datacenter) {
+        return datacenter.equals(ANY_DATACENTER) || servers.datacenters().contains(datacenter);
     }
 
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
         // A real datacenter named "any" takes precedence.
-        if (!request.datacenter().equals(NAME) || datacenters().contains(NAME)) {
+        if (!request.datacenter().equals(ANY_DATACENTER)
+                || datacenters().contains(ANY_DATACENTER)) {
             return serverClient.call(request);
         }
         if (request.isWrite()) {
             throw ApiException.badRequest(
                     "dc=any is only supported for reads; specify a datacenter for writes");
         }
-        ServerRequest wanted = request.in("");
-        if (wanted.route() != HealthEndpoint.SERVICE && wanted.route() != CatalogEndpoint.SERVICE) {
-            return serverClient.call(wanted);
+        ServerRequest query = request.in("");
+        if (query.route() != HealthEndpoint.SERVICE && query.route() != CatalogEndpoint.SERVICE) {
+            return serverClient.call(query);
         }
-        ServerRequest probe = probe(wanted);
-        Found found = find(probe, wanted.maxWait());
-        if (wanted.minIndex() > 0 && (wanted.minIndex() & MOST) == found.place().code()) {
-            var reads = new ArrayList<Callable<ApiResponse>>(found.elsewhere());
+        ServerRequest probe = probe(query);
+        Selection selection = select(probe, query.maxWait());
+        if (query.minIndex() > 0
+                && (query.minIndex() & DATACENTER_MASK) == selection.target().code()) {
+            var reads = new ArrayList<Callable<ApiResponse>>(selection.elsewhere());
             ServerRequest next =
-                    wanted.streamed(false).waiting(wanted.minIndex() >> BITS, wanted.maxWait());
-            ServerClient there = found.place().servers();
-            reads.add(() -> there.call(next));
+                    query.streamed(false)
+                            .waiting(query.minIndex() >> DATACENTER_BITS, query.maxWait());
+            ServerClient selectedServers = selection.target().servers();
+            reads.add(() -> selectedServers.call(next));
             awaitAny(reads);
-            found = find(probe, wanted.maxWait());
+            selection = select(probe, query.maxWait());
         }
-        Place place = found.place();
-        ApiResponse reply = place.servers().call(wanted.waiting(0, Duration.ZERO));
+        Target target = selection.target();
+        ApiResponse response = target.servers().call(query.waiting(0, Duration.ZERO));
         // An empty response claims that no datacenter has an instance, so it is valid only if all
         // of them responded.
-        if (found.lost() != null && isEmpty(reply)) {
-            throw found.lost();
+        if (selection.lost() != null && isEmpty(response)) {
+            throw selection.lost();
         }
-        return reply.withIndex(Math.max(1, reply.index()) << BITS | place.code());
+        return response.withIndex(Math.max(1, response.index()) << DATACENTER_BITS | target.code());
     }
 
     /**
@@ -73,36 +76,37 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
      *
      * @param code the low bits of the indexes returned for this datacenter; 0 for the local one
      */
-    private record Place(ServerClient servers, int code) {}
+    private record Target(ServerClient servers, int code) {}
 
     /**
      * Returns the local datacenter, followed by the others in order of round-trip time. The codes
      * are assigned by name, so they do not change with that order.
      */
-    private List<Place> places() {
+    private List<Target> targets() {
         List<String> names = serverClient.datacenters();
         List<String> sorted = names.stream().sorted().toList();
-        var places = new ArrayList<Place>();
-        places.add(new Place(serverClient, 0));
-        for (String name : names.subList(0, Math.min(MOST, names.size()))) {
-            places.add(new Place(serverClient.in(name), 1 + sorted.indexOf(name) % MOST));
+        var targets = new ArrayList<Target>();
+        targets.add(new Target(serverClient, 0));
+        for (String name : names.subList(0, Math.min(DATACENTER_MASK, names.size()))) {
+            targets.add(
+                    new Target(serverClient.in(name), 1 + sorted.indexOf(name) % DATACENTER_MASK));
         }
-        return places;
+        return targets;
     }
 
-    private static boolean isEmpty(ApiResponse reply) {
-        return reply.content() == null && reply.body().length <= "[]\n".length();
+    private static boolean isEmpty(ApiResponse response) {
+        return response.content() == null && response.body().length <= "[]\n".length();
     }
 
-    private static ServerRequest probe(ServerRequest wanted) {
-        var params = new TreeMap<>(wanted.params());
+    private static ServerRequest probe(ServerRequest query) {
+        var params = new TreeMap<>(query.params());
         params.put("passing", List.of(""));
-        if (wanted.route() != HealthEndpoint.SERVICE) {
+        if (query.route() != HealthEndpoint.SERVICE) {
             // A filter for the catalog endpoint does not apply to the health endpoint, which uses
             // different field names.
             params.remove("filter");
         }
-        return wanted.derive(HealthEndpoint.SERVICE, wanted.name(), params);
+        return query.derive(HealthEndpoint.SERVICE, query.name(), params);
     }
 
     /**
@@ -113,38 +117,40 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
      * @param lost the error from a datacenter that could not be queried, or null if all responded
      *     or a passing instance was found
      */
-    private record Found(
-            Place place, List<Callable<ApiResponse>> elsewhere, @Nullable ApiException lost) {}
+    private record Selection(
+            Target target, List<Callable<ApiResponse>> elsewhere, @Nullable ApiException lost) {}
 
     /** Selects the first datacenter with a passing instance, or the local one if there is none. */
-    private Found find(ServerRequest probe, Duration maxWait) throws InterruptedException {
-        List<Place> places = places();
+    private Selection select(ServerRequest probe, Duration maxWait) throws InterruptedException {
+        List<Target> targets = targets();
         var elsewhere = new ArrayList<Callable<ApiResponse>>();
         ApiException lost = null;
-        for (Place place : places) {
+        for (Target target : targets) {
             try {
-                ApiResponse reply = place.servers().call(probe);
-                if (!isEmpty(reply)) {
-                    return new Found(place, elsewhere, null);
+                ApiResponse response = target.servers().call(probe);
+                if (!isEmpty(response)) {
+                    return new Selection(target, elsewhere, null);
                 }
-                elsewhere.add(() -> place.servers().call(probe.waiting(reply.index(), maxWait)));
+                elsewhere.add(
+                        () -> target.servers().call(probe.waiting(response.index(), maxWait)));
             } catch (ApiException e) {
-                if (place.code() == 0) {
+                if (target.code() == 0) {
                     throw e;
                 }
                 lost = e;
             }
         }
-        return new Found(places.getFirst(), elsewhere, lost == null ? missing(probe) : lost);
+        return new Selection(
+                targets.getFirst(), elsewhere, lost == null ? discoveryError(probe) : lost);
     }
 
     /**
      * Returns an error if some datacenters may not have been discovered yet, and otherwise null. A
      * query for the nonexistent datacenter "any" fails with {@code UNREACHABLE} only in that case.
      */
-    private @Nullable ApiException missing(ServerRequest probe) throws InterruptedException {
+    private @Nullable ApiException discoveryError(ServerRequest probe) throws InterruptedException {
         try {
-            serverClient.in(NAME).call(probe);
+            serverClient.in(ANY_DATACENTER).call(probe);
             return null;
         } catch (ApiException e) {
             return e.kind() == ApiException.Kind.UNREACHABLE ? e : null;
@@ -154,10 +160,10 @@ public record FailoverServerClient(ServerClient serverClient) implements ServerC
     /** Blocks until one of the reads completes, and cancels the others. */
     private static void awaitAny(List<Callable<ApiResponse>> reads) throws InterruptedException {
         try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
-            var ended = new ExecutorCompletionService<ApiResponse>(threads);
-            reads.forEach(ended::submit);
+            var completions = new ExecutorCompletionService<ApiResponse>(threads);
+            reads.forEach(completions::submit);
             try {
-                ended.take();
+                completions.take();
             } finally {
                 threads.shutdownNow();
             }

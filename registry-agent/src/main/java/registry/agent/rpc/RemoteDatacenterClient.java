@@ -25,27 +25,28 @@ import registry.rpc.transport.Transport;
  */
 final class RemoteDatacenterClient extends RpcClient {
     private static final Logger LOG = LoggerFactory.getLogger(RemoteDatacenterClient.class);
-    private static final long HOLD_NANOS = TimeUnit.MILLISECONDS.toNanos(HOLD_MILLIS);
+    private static final long UNREACHABLE_TIMEOUT_NANOS =
+            TimeUnit.MILLISECONDS.toNanos(HOLD_MILLIS);
 
     /**
      * The interval between status requests while idle. It is long in order to minimize WAN traffic.
      */
-    private static final long REST_MILLIS = 30_000;
+    private static final long IDLE_PROBE_INTERVAL_MILLIS = 30_000;
 
     private final String datacenter;
-    private final long began = System.nanoTime();
+    private final long startNanos = System.nanoTime();
     private final Transport transport;
 
     // These two fields are confined to the thread that calls checkServers().
-    private boolean isCompared;
-    private boolean wasAway;
+    private boolean serverListChecked;
+    private boolean wasUnreachable;
 
-    private volatile boolean answering;
+    private volatile boolean responsive;
 
     /**
      * The last time at which a server was responsive, including the check that first found none.
      */
-    private volatile long answered = System.nanoTime();
+    private volatile long lastResponsiveNanos = System.nanoTime();
 
     /**
      * Creates and starts the client.
@@ -55,7 +56,7 @@ final class RemoteDatacenterClient extends RpcClient {
      * @param addresses supplies the configured addresses that belong to the remote datacenter
      */
     RemoteDatacenterClient(
-            String own,
+            String localDatacenter,
             String datacenter,
             Transport transport,
             Supplier<Map<String, MembershipView.State>> addresses) {
@@ -64,32 +65,34 @@ final class RemoteDatacenterClient extends RpcClient {
                 () -> true,
                 () -> 1,
                 transport,
-                moved -> RpcProtocols.wanClient(own, moved),
+                connectionListener -> RpcProtocols.wanClient(localDatacenter, connectionListener),
                 datacenter);
         this.datacenter = datacenter;
         this.transport = transport;
         start();
     }
 
-    boolean answers(String address) {
+    boolean isResponsive(String address) {
         return servers().stream()
-                .anyMatch(server -> server.address.equals(address) && server.answers());
+                .anyMatch(server -> server.address.equals(address) && server.isResponsive());
     }
 
     @Override
-    protected long checkServers(boolean quiet) {
-        long pause = super.checkServers(quiet);
-        boolean isAnswering = checkAnswers();
-        if (wasAway != isAway()) {
-            wasAway = !wasAway;
-            if (wasAway) {
+    protected long checkServers(boolean idle) {
+        long delayMillis = super.checkServers(idle);
+        boolean anyResponsive = updateResponsiveness();
+        if (wasUnreachable != isUnreachable()) {
+            wasUnreachable = !wasUnreachable;
+            if (wasUnreachable) {
                 LOG.warn("remote datacenter is unreachable: datacenter={}", datacenter);
             } else {
                 LOG.info("remote datacenter is reachable again: datacenter={}", datacenter);
             }
         }
-        if (isAnswering && !isCompared && System.nanoTime() - began > WanDirectory.FOUND_NANOS) {
-            isCompared = true;
+        if (anyResponsive
+                && !serverListChecked
+                && System.nanoTime() - startNanos > WanDirectory.DISCOVERY_TIMEOUT_NANOS) {
+            serverListChecked = true;
             // Consul configurations often list only one server, because Consul discovers the
             // others through WAN gossip.
             if (servers().size() < peers().size()) {
@@ -102,16 +105,18 @@ final class RemoteDatacenterClient extends RpcClient {
                         datacenter);
             }
         }
-        return quiet && isAnswering && pendingCalls() == 0 ? REST_MILLIS : pause;
+        return idle && anyResponsive && pendingCalls() == 0
+                ? IDLE_PROBE_INTERVAL_MILLIS
+                : delayMillis;
     }
 
-    private boolean checkAnswers() {
-        boolean now = servers().stream().anyMatch(Candidate::answers);
-        if (now || answering) {
-            answered = System.nanoTime();
+    private boolean updateResponsiveness() {
+        boolean anyResponsive = servers().stream().anyMatch(Candidate::isResponsive);
+        if (anyResponsive || responsive) {
+            lastResponsiveNanos = System.nanoTime();
         }
-        answering = now;
-        return now;
+        responsive = anyResponsive;
+        return anyResponsive;
     }
 
     /**
@@ -120,23 +125,26 @@ final class RemoteDatacenterClient extends RpcClient {
      */
     @Override
     protected @Nullable RpcTarget pick(boolean stale, @Nullable RpcTarget failed) {
-        return checkAnswers() ? super.pick(stale, failed) : null;
+        return updateResponsiveness() ? super.pick(stale, failed) : null;
     }
 
     @Override
     protected ApiException noServer() {
         return new ApiException(
-                isAway() ? ApiException.Kind.UNREACHABLE : ApiException.Kind.NO_LEADER,
-                "Remote DC has no server currently reachable: " + datacenter + ": " + silence());
+                isUnreachable() ? ApiException.Kind.UNREACHABLE : ApiException.Kind.NO_LEADER,
+                "Remote DC has no server currently reachable: "
+                        + datacenter
+                        + ": "
+                        + unreachableReason());
     }
 
-    private boolean isAway() {
-        return System.nanoTime() - answered > HOLD_NANOS;
+    private boolean isUnreachable() {
+        return System.nanoTime() - lastResponsiveNanos > UNREACHABLE_TIMEOUT_NANOS;
     }
 
     long roundTripNanos() {
         return servers().stream()
-                .filter(Candidate::answers)
+                .filter(Candidate::isResponsive)
                 .mapToLong(server -> server.roundTripNanos)
                 .min()
                 .orElse(Long.MAX_VALUE);
@@ -155,7 +163,7 @@ final class RemoteDatacenterClient extends RpcClient {
             if (self != null) {
                 String host =
                         IpAddresses.socketAddress(server.address).getAddress().getHostAddress();
-                int state = server.answers() ? Member.ALIVE : Member.FAILED;
+                int state = server.isResponsive() ? Member.ALIVE : Member.FAILED;
                 members.add(Member.of(self.name(), host, self.port(), self.tags(), state));
             }
         }

@@ -25,7 +25,7 @@ import registry.rpc.RetryingServerClient;
 import registry.rpc.RpcProtocols;
 import registry.rpc.RpcTarget;
 import registry.rpc.membership.MembershipView;
-import registry.rpc.membership.ServerMonitor;
+import registry.rpc.membership.ServerIdentityPoller;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
 import registry.rpc.transport.Protocol;
@@ -47,32 +47,32 @@ import registry.rpc.transport.Transport;
  */
 public class RpcClient extends RetryingServerClient {
     private static final Logger log = LoggerFactory.getLogger(RpcClient.class);
-    static final long PROBE_MILLIS = 500;
+    static final long PROBE_INTERVAL_MILLIS = 500;
 
     /** The target rate of idle probes, summed over all agents. */
-    private static final int RATE = 5;
+    private static final int IDLE_PROBES_PER_SECOND = 5;
 
     /** The upper limit for the idle probe interval in large clusters. */
-    private static final long MAX_QUIET_MILLIS = 30_000;
+    private static final long MAX_IDLE_PROBE_INTERVAL_MILLIS = 30_000;
 
-    private static final long MAX_PAUSE_MILLIS = 1_000;
+    private static final long MAX_RECONNECT_DELAY_MILLIS = 1_000;
 
     /** The maximum backoff between probes of an unresponsive server. */
-    private static final long MAX_SILENCE_MILLIS = 8_000;
+    private static final long MAX_PROBE_BACKOFF_MILLIS = 8_000;
 
     /**
      * How long one server may wait for a leader before another is tried. The server may be
      * partitioned from the rest of the cluster.
      */
-    private static final int PATIENCE_MILLIS = 2_000;
+    private static final int SERVER_LEADER_WAIT_MILLIS = 2_000;
 
     private final Supplier<Map<String, MembershipView.State>> members;
     private final BooleanSupplier joining;
-    private final IntSupplier agents;
+    private final IntSupplier agentCount;
     private final Transport transport;
     private final Protocol protocol;
-    private final String to;
-    private final Map<String, Candidate> known = new ConcurrentSkipListMap<>();
+    private final String expectedPeerId;
+    private final Map<String, Candidate> candidates = new ConcurrentSkipListMap<>();
 
     /** The server for stale reads, and for other requests while the leader is unavailable. */
     private volatile String current = "";
@@ -81,21 +81,21 @@ public class RpcClient extends RetryingServerClient {
     private volatile @Nullable ClusterBinding binding;
 
     /** The round-robin counter that selects the next server to probe. */
-    private int turn;
+    private int probeCounter;
 
     /** A known server and its last reported status. */
     static final class Candidate {
         final String address;
         private final RemoteServer remote;
         private MembershipView.@Nullable State state;
-        private volatile boolean silent;
+        private volatile boolean unresponsive;
 
         /**
          * The time of the last failed probe. The next probe is sent {@link #backoffMillis} later.
          */
-        private volatile long silentSince;
+        private volatile long lastFailedProbeNanos;
 
-        private volatile long pause;
+        private volatile long backoffMillis;
         volatile RemoteServer.Status status = RemoteServer.Status.NONE;
         volatile long roundTripNanos;
 
@@ -104,8 +104,8 @@ public class RpcClient extends RetryingServerClient {
             this.remote = remote;
         }
 
-        boolean answers() {
-            return !silent && remote.isConnected();
+        boolean isResponsive() {
+            return !unresponsive && remote.isConnected();
         }
 
         boolean isCurrent() {
@@ -120,7 +120,7 @@ public class RpcClient extends RetryingServerClient {
          * Records a round-trip time. Load on either host can only inflate a measurement, so the
          * estimate drops immediately but grows by at most 25% per sample.
          */
-        void measured(long nanos) {
+        void recordRoundTrip(long nanos) {
             long before = roundTripNanos;
             roundTripNanos = before == 0 ? nanos : Math.min(nanos, before + before / 4);
         }
@@ -138,7 +138,7 @@ public class RpcClient extends RetryingServerClient {
     /** Creates a client that uses the servers of the cluster that the binding selects. */
     public RpcClient(MembershipView members, ClusterBinding binding, String nodeId) {
         this(members, binding.transport(), nodeId, binding);
-        binding.onChange(() -> known.values().forEach(server -> server.remote.dialNow()));
+        binding.onChange(() -> candidates.values().forEach(server -> server.remote.dialNow()));
     }
 
     private RpcClient(
@@ -148,15 +148,15 @@ public class RpcClient extends RetryingServerClient {
             @Nullable ClusterBinding binding) {
         this(
                 binding == null
-                        ? () -> ServerMonitor.proposedAddresses(members)
+                        ? () -> ServerIdentityPoller.proposedAddresses(members)
                         : binding::serverAddresses,
                 members::isJoining,
                 () -> members.all().size(),
                 transport,
-                moved -> RpcProtocols.lanClient(nodeId, moved),
+                connectionListener -> RpcProtocols.lanClient(nodeId, connectionListener),
                 "");
         this.binding = binding;
-        members.onChange(this::follow);
+        members.onChange(this::refreshServers);
         start();
     }
 
@@ -173,59 +173,62 @@ public class RpcClient extends RetryingServerClient {
     RpcClient(
             Supplier<Map<String, MembershipView.State>> members,
             BooleanSupplier joining,
-            IntSupplier agents,
+            IntSupplier agentCount,
             Transport transport,
             Function<Consumer<PeerConnection>, Protocol> protocol,
-            String to) {
+            String expectedPeerId) {
         this.members = members;
         this.joining = joining;
-        this.agents = agents;
+        this.agentCount = agentCount;
         this.transport = transport;
-        this.protocol = protocol.apply(this::moved);
-        this.to = to;
+        this.protocol = protocol.apply(this::onConnectionChange);
+        this.expectedPeerId = expectedPeerId;
     }
 
     /** Returns all servers that are not known to have left. */
     final Collection<Candidate> servers() {
-        return known.values();
+        return candidates.values();
     }
 
     /**
      * Resets the probe backoff and requests a health check after a connection has opened or closed.
      */
-    private void moved(PeerConnection connection) {
-        known.values().forEach(server -> server.pause = 0);
+    private void onConnectionChange(PeerConnection connection) {
+        candidates.values().forEach(server -> server.backoffMillis = 0);
         checkSoon();
     }
 
     @Override
-    protected long checkServers(boolean quiet) {
+    protected long checkServers(boolean idle) {
         ClusterBinding selected = binding;
         if (selected != null) {
-            selected.setVoters(heard(RemoteServer.Status::peers));
+            selected.setVoters(reportedByServers(RemoteServer.Status::peers));
         }
-        follow();
-        boolean all = !quiet && pendingCalls() > 0 || leader().isEmpty();
-        int next = turn++ % Math.max(1, known.size());
-        for (Candidate server : known.values()) {
-            boolean isNext = next-- == 0 || (!quiet && server.address.equals(current));
-            if (isNext || all || !server.answers() || server.remote.isAsked()) {
+        refreshServers();
+        boolean probeAll = !idle && pendingCalls() > 0 || leader().isEmpty();
+        int next = probeCounter++ % Math.max(1, candidates.size());
+        for (Candidate server : candidates.values()) {
+            boolean isNext = next-- == 0 || (!idle && server.address.equals(current));
+            if (isNext || probeAll || !server.isResponsive() || server.remote.isAsked()) {
                 probe(server);
             }
         }
-        return quiet
+        return idle
                 ? Math.clamp(
-                        1_000L * agents.getAsInt() / RATE, QUIET_CHECK_MILLIS, MAX_QUIET_MILLIS)
-                : PROBE_MILLIS;
+                        1_000L * agentCount.getAsInt() / IDLE_PROBES_PER_SECOND,
+                        QUIET_CHECK_MILLIS,
+                        MAX_IDLE_PROBE_INTERVAL_MILLIS)
+                : PROBE_INTERVAL_MILLIS;
     }
 
     /**
      * Connects to new servers and removes those that have left or changed address. Failed servers
      * are kept, because they may return at any time.
      */
-    final synchronized void follow() {
+    final synchronized void refreshServers() {
         Map<String, MembershipView.State> servers = members.get();
-        known.values()
+        candidates
+                .values()
                 .removeIf(server -> {
                     boolean gone = !servers.containsKey(server.address);
                     if (gone) {
@@ -234,7 +237,7 @@ public class RpcClient extends RetryingServerClient {
                     return gone;
                 });
         servers.forEach((address, state) -> {
-            Candidate server = known.computeIfAbsent(address, this::dial);
+            Candidate server = candidates.computeIfAbsent(address, this::dial);
             if (state != server.state) {
                 if (state == MembershipView.State.ALIVE) {
                     server.remote.dialNow();
@@ -246,9 +249,13 @@ public class RpcClient extends RetryingServerClient {
     }
 
     private Candidate dial(String address) {
-        InetSocketAddress at = IpAddresses.socketAddress(address);
+        InetSocketAddress socketAddress = IpAddresses.socketAddress(address);
         PeerDialer peer =
-                transport.dial(to, protocol, () -> hasCluster() ? at : null, MAX_PAUSE_MILLIS);
+                transport.dial(
+                        expectedPeerId,
+                        protocol,
+                        () -> hasCluster() ? socketAddress : null,
+                        MAX_RECONNECT_DELAY_MILLIS);
         return new Candidate(new RemoteServer(address, peer, false));
     }
 
@@ -259,33 +266,37 @@ public class RpcClient extends RetryingServerClient {
 
     /** Requests the status of a server, with exponential backoff while it does not respond. */
     private void probe(Candidate server) {
-        if (System.nanoTime() - server.silentSince < TimeUnit.MILLISECONDS.toNanos(server.pause)) {
+        if (System.nanoTime() - server.lastFailedProbeNanos
+                < TimeUnit.MILLISECONDS.toNanos(server.backoffMillis)) {
             return;
         }
         server.remote.status(
                 (status, nanos) -> {
-                    server.measured(nanos);
-                    server.silent = false;
-                    server.pause = 0;
-                    boolean isNews = !status.leader().equals(server.status.leader());
+                    server.recordRoundTrip(nanos);
+                    server.unresponsive = false;
+                    server.backoffMillis = 0;
+                    boolean leaderChanged = !status.leader().equals(server.status.leader());
                     server.status = status;
                     abandonIfLagging(server);
-                    if (isNews) {
+                    if (leaderChanged) {
                         checkSoon();
                     }
                 },
                 () -> {
-                    server.pause = Math.min(2 * server.pause + PROBE_MILLIS, MAX_SILENCE_MILLIS);
-                    server.silentSince = System.nanoTime();
-                    if (!server.silent) {
-                        server.silent = true;
+                    server.backoffMillis =
+                            Math.min(
+                                    2 * server.backoffMillis + PROBE_INTERVAL_MILLIS,
+                                    MAX_PROBE_BACKOFF_MILLIS);
+                    server.lastFailedProbeNanos = System.nanoTime();
+                    if (!server.unresponsive) {
+                        server.unresponsive = true;
                         log.warn(
                                 "server is not responding, preferring other servers: server={}",
                                 server.address);
                     }
                     // Move pending requests only if another server is responsive. Otherwise
                     // retries would only add load.
-                    if (known.values().stream().anyMatch(Candidate::answers)) {
+                    if (candidates.values().stream().anyMatch(Candidate::isResponsive)) {
                         server.remote.abandon();
                     }
                 });
@@ -299,9 +310,9 @@ public class RpcClient extends RetryingServerClient {
     public String leader() {
         Map<String, Integer> votes = new HashMap<>();
         String leader = "";
-        for (Candidate server : known.values()) {
+        for (Candidate server : candidates.values()) {
             String seen = server.status.leader();
-            if (server.answers()
+            if (server.isResponsive()
                     && !seen.isEmpty()
                     && votes.merge(seen, 1, Integer::sum) > votes.getOrDefault(leader, 0)) {
                 leader = seen;
@@ -312,25 +323,25 @@ public class RpcClient extends RetryingServerClient {
 
     @Override
     public List<String> peers() {
-        List<String> peers = heard(RemoteServer.Status::peers);
-        return peers.isEmpty() ? List.copyOf(known.keySet()) : peers;
+        List<String> peers = reportedByServers(RemoteServer.Status::peers);
+        return peers.isEmpty() ? List.copyOf(candidates.keySet()) : peers;
     }
 
     @Override
     public List<String> datacenters() {
-        return heard(RemoteServer.Status::datacenters);
+        return reportedByServers(RemoteServer.Status::datacenters);
     }
 
     /**
      * Returns a field of the leader's status or, if that is empty, the first non-empty value from
      * another responsive server.
      */
-    private List<String> heard(Function<RemoteServer.Status, List<String>> part) {
-        Candidate leading = known.get(leader());
-        return Stream.concat(Stream.ofNullable(leading), known.values().stream())
-                .filter(Candidate::answers)
-                .map(server -> part.apply(server.status))
-                .filter(texts -> !texts.isEmpty())
+    private List<String> reportedByServers(Function<RemoteServer.Status, List<String>> field) {
+        Candidate leaderCandidate = candidates.get(leader());
+        return Stream.concat(Stream.ofNullable(leaderCandidate), candidates.values().stream())
+                .filter(Candidate::isResponsive)
+                .map(server -> field.apply(server.status))
+                .filter(values -> !values.isEmpty())
                 .findFirst()
                 .orElse(List.of());
     }
@@ -338,22 +349,23 @@ public class RpcClient extends RetryingServerClient {
     @Override
     public void close() {
         super.close();
-        known.values().forEach(server -> server.remote.close());
+        candidates.values().forEach(server -> server.remote.close());
     }
 
     @Override
     protected @Nullable RpcTarget pick(boolean stale, @Nullable RpcTarget failed) {
-        Candidate leading = stale ? null : known.get(leader());
-        if (leading != null && isGood(leading, failed)) {
-            return leading.remote;
+        Candidate leaderCandidate = stale ? null : candidates.get(leader());
+        if (leaderCandidate != null && isUsable(leaderCandidate, failed)) {
+            return leaderCandidate.remote;
         }
         // Keep the current server unless another is more up to date, so that indexes do not go
         // backward.
-        Candidate stays = known.get(current);
-        Candidate best = stays != null && isGood(stays, failed) ? stays : null;
+        Candidate currentServer = candidates.get(current);
+        Candidate best =
+                currentServer != null && isUsable(currentServer, failed) ? currentServer : null;
         Candidate last = null;
-        for (Candidate server : known.values()) {
-            if (isGood(server, failed) && (best == null || server.isFresherThan(best))) {
+        for (Candidate server : candidates.values()) {
+            if (isUsable(server, failed) && (best == null || server.isFresherThan(best))) {
                 best = server;
             }
             last = server.remote.isConnected() ? server : last;
@@ -368,23 +380,24 @@ public class RpcClient extends RetryingServerClient {
     /** Moves the pending requests of a lagging server, including blocking queries, to another. */
     private void abandonIfLagging(Candidate server) {
         boolean hasCurrentServer =
-                known.values().stream().anyMatch(other -> other.answers() && other.isCurrent());
+                candidates.values().stream()
+                        .anyMatch(other -> other.isResponsive() && other.isCurrent());
         if (!server.isCurrent() && hasCurrentServer) {
             server.remote.abandon();
         }
     }
 
-    private static boolean isGood(Candidate server, @Nullable RpcTarget failed) {
-        return server.remote != failed && server.answers();
+    private static boolean isUsable(Candidate server, @Nullable RpcTarget failed) {
+        return server.remote != failed && server.isResponsive();
     }
 
     @Override
     protected ApiException noServer() {
-        if (known.isEmpty()) {
+        if (candidates.isEmpty()) {
             return new ApiException(ApiException.Kind.NO_LEADER, "No known Consul servers");
         }
         ApiException noLeader = ApiException.noLeader();
-        return new ApiException(noLeader.kind(), noLeader.text() + ": " + silence());
+        return new ApiException(noLeader.kind(), noLeader.text() + ": " + unreachableReason());
     }
 
     @Override
@@ -393,19 +406,19 @@ public class RpcClient extends RetryingServerClient {
     }
 
     /** Returns the most specific known reason why no server responds. */
-    protected String silence() {
+    protected String unreachableReason() {
         return clusterProblem()
-                .or(() -> transport.refusal(known.keySet()))
-                .orElseGet(() -> "no response from " + String.join(", ", known.keySet()));
+                .or(() -> transport.refusal(candidates.keySet()))
+                .orElseGet(() -> "no response from " + String.join(", ", candidates.keySet()));
     }
 
     @Override
     protected boolean knowsServers() {
-        return !known.isEmpty() || joining.getAsBoolean();
+        return !candidates.isEmpty() || joining.getAsBoolean();
     }
 
     @Override
     protected int patienceMillis() {
-        return PATIENCE_MILLIS;
+        return SERVER_LEADER_WAIT_MILLIS;
     }
 }

@@ -19,23 +19,23 @@ public record WanAddressTranslator(ServerClient serverClient) implements ServerC
 
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
-        boolean isFar = !request.datacenter().isEmpty();
-        return (isFar && request.route().has(RouteFlag.ADDRESSES)
+        boolean isRemote = !request.datacenter().isEmpty();
+        return (isRemote && request.route().has(RouteFlag.ADDRESSES)
                         || request.route() == QueryEndpoint.EXECUTE)
-                ? translated(serverClient.call(request.streamed(false)), isFar, request.pretty())
+                ? translated(serverClient.call(request.streamed(false)), isRemote, request.pretty())
                 : serverClient.call(request);
     }
 
-    private static ApiResponse translated(ApiResponse reply, boolean isFar, boolean pretty) {
-        if (!reply.found()) {
-            return reply;
+    private static ApiResponse translated(ApiResponse response, boolean isRemote, boolean pretty) {
+        if (!response.found()) {
+            return response;
         }
-        JsonNode answer = Json.tree(reply.body());
-        if (!isFar && answer.path("Failovers").asInt() == 0) {
-            return reply;
+        JsonNode body = Json.tree(response.body());
+        if (!isRemote && body.path("Failovers").asInt() == 0) {
+            return response;
         }
-        translate(answer);
-        return reply.withBody(pretty ? Json.writePretty(answer) : Json.write(answer));
+        translate(body);
+        return response.withBody(pretty ? Json.writePretty(body) : Json.write(body));
     }
 
     /**
@@ -44,14 +44,14 @@ public record WanAddressTranslator(ServerClient serverClient) implements ServerC
      */
     private static void translate(JsonNode value) {
         if (value instanceof ObjectNode row) {
-            for (String of : List.of("", "Service")) {
-                JsonNode wan = row.path(of + "TaggedAddresses").path("wan");
+            for (String prefix : List.of("", "Service")) {
+                JsonNode wan = row.path(prefix + "TaggedAddresses").path("wan");
                 String address = wan.path("Address").asText(wan.asText());
                 if (!address.isEmpty()) {
-                    row.put(of + "Address", address);
+                    row.put(prefix + "Address", address);
                 }
                 if (wan.path("Port").asInt() > 0) {
-                    row.put(of + "Port", wan.path("Port").asInt());
+                    row.put(prefix + "Port", wan.path("Port").asInt());
                 }
             }
         }

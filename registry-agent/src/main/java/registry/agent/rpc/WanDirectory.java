@@ -44,24 +44,24 @@ import registry.rpc.transport.TransportTls;
  */
 public final class WanDirectory implements Datacenters, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(WanDirectory.class);
-    private static final long MAX_PAUSE_MILLIS = 2_000;
+    private static final long MAX_RECONNECT_DELAY_MILLIS = 2_000;
 
     /** The time after startup by which all running servers are expected to be discovered. */
-    static final long FOUND_NANOS = TimeUnit.SECONDS.toNanos(15);
+    static final long DISCOVERY_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(15);
 
-    private final long began = System.nanoTime();
-    private final LogRateLimiter silent = new LogRateLimiter(Duration.ofHours(1));
+    private final long startNanos = System.nanoTime();
+    private final LogRateLimiter warningLimiter = new LogRateLimiter(Duration.ofHours(1));
     private final AgentConfig config;
     private final @Nullable TransportTls tls;
     private final Keyring keys;
     private final Transport transport;
 
-    private final Map<String, PeerDialer> sought = new ConcurrentHashMap<>();
+    private final Map<String, PeerDialer> discoveryDialers = new ConcurrentHashMap<>();
 
     /** The datacenter that each address last reported. */
-    private final Map<String, String> found = new ConcurrentHashMap<>();
+    private final Map<String, String> datacenterByAddress = new ConcurrentHashMap<>();
 
-    private final Map<String, RemoteDatacenterClient> known = new ConcurrentHashMap<>();
+    private final Map<String, RemoteDatacenterClient> clients = new ConcurrentHashMap<>();
     private final Thread resolver =
             Thread.ofVirtual().name("wan-resolver").unstarted(this::resolveAll);
 
@@ -104,28 +104,29 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     private void resolveAll() {
         try {
             while (true) {
-                Set<String> all = new HashSet<>();
+                Set<String> resolved = new HashSet<>();
                 boolean complete = true;
                 for (String name : config.wan().servers()) {
-                    complete &= resolve(name, all);
+                    complete &= resolve(name, resolved);
                 }
-                for (String address : all) {
-                    if (known.values().stream().noneMatch(servers -> servers.answers(address))) {
-                        sought.computeIfAbsent(address, this::seek);
+                for (String address : resolved) {
+                    if (clients.values().stream()
+                            .noneMatch(servers -> servers.isResponsive(address))) {
+                        discoveryDialers.computeIfAbsent(address, this::startDiscovery);
                     }
-                    if (System.nanoTime() - began > FOUND_NANOS
-                            && !found.containsKey(address)
-                            && silent.allows(address)) {
+                    if (System.nanoTime() - startNanos > DISCOVERY_TIMEOUT_NANOS
+                            && !datacenterByAddress.containsKey(address)
+                            && warningLimiter.allows(address)) {
                         LOG.warn(
                                 "retry_join_wan server has not responded since startup: address={}",
                                 address);
                     }
                 }
                 if (complete) {
-                    found.keySet().retainAll(all);
-                    sought.keySet().stream()
-                            .filter(address -> !all.contains(address))
-                            .forEach(this::forget);
+                    datacenterByAddress.keySet().retainAll(resolved);
+                    discoveryDialers.keySet().stream()
+                            .filter(address -> !resolved.contains(address))
+                            .forEach(this::stopDiscovery);
                 }
                 Thread.sleep(config.wan().interval());
             }
@@ -135,14 +136,16 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     }
 
     /** Adds the RPC addresses of a name to the set. Returns false if DNS resolution fails. */
-    private boolean resolve(String name, Set<String> all) {
+    private boolean resolve(String name, Set<String> resolved) {
         int port = config.ports().server();
         try {
-            HostPort at = HostPort.parse(name, port);
+            HostPort hostPort = HostPort.parse(name, port);
             // Consul configurations list the WAN gossip port. Use the server RPC port instead.
-            boolean gossip = at.port() == config.ports().serfWan();
-            for (InetAddress ip : InetAddress.getAllByName(at.host())) {
-                all.add(IpAddresses.withPort(ip.getHostAddress(), gossip ? port : at.port()));
+            boolean isGossipPort = hostPort.port() == config.ports().serfWan();
+            for (InetAddress ip : InetAddress.getAllByName(hostPort.host())) {
+                resolved.add(
+                        IpAddresses.withPort(
+                                ip.getHostAddress(), isGossipPort ? port : hostPort.port()));
             }
             return true;
         } catch (IOException e) {
@@ -154,28 +157,28 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
         }
     }
 
-    private PeerDialer seek(String address) {
+    private PeerDialer startDiscovery(String address) {
         Protocol protocol =
                 RpcProtocols.wanClient(
                         config.node().datacenter(),
                         connection -> {
                             if (connection.isOpen()) {
-                                found(address, connection.peer());
+                                onDiscovered(address, connection.peer());
                             }
                         });
         return transport.dial(
-                "", protocol, () -> IpAddresses.socketAddress(address), MAX_PAUSE_MILLIS);
+                "", protocol, () -> IpAddresses.socketAddress(address), MAX_RECONNECT_DELAY_MILLIS);
     }
 
-    private void found(String address, String datacenter) {
-        if (!datacenter.equals(found.put(address, datacenter))) {
+    private void onDiscovered(String address, String datacenter) {
+        if (!datacenter.equals(datacenterByAddress.put(address, datacenter))) {
             LOG.info(
                     "discovered retry_join_wan server: address={} datacenter={}",
                     address,
                     datacenter);
         }
         if (!datacenter.equals(config.node().datacenter())) {
-            known.computeIfAbsent(
+            clients.computeIfAbsent(
                             datacenter,
                             name ->
                                     new RemoteDatacenterClient(
@@ -183,23 +186,23 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
                                             name,
                                             transport(name),
                                             () -> addresses(name)))
-                    .follow();
+                    .refreshServers();
         }
-        forget(address);
+        stopDiscovery(address);
     }
 
     private Map<String, MembershipView.State> addresses(String datacenter) {
-        return found.entrySet().stream()
+        return datacenterByAddress.entrySet().stream()
                 .filter(entry -> entry.getValue().equals(datacenter))
                 .collect(Collectors.toMap(Map.Entry::getKey, entry -> MembershipView.State.ALIVE));
     }
 
-    private void forget(String address) {
+    private void stopDiscovery(String address) {
         // computeIfPresent() waits for a concurrent computeIfAbsent(), in case the handshake
         // completes before the dialer is in the map.
-        sought.computeIfPresent(
+        discoveryDialers.computeIfPresent(
                 address,
-                (at, dialer) -> {
+                (key, dialer) -> {
                     dialer.close();
                     return null;
                 });
@@ -207,8 +210,8 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
 
     @Override
     public RetryingServerClient in(String datacenter) {
-        RemoteDatacenterClient servers = known.get(datacenter);
-        if (servers == null || !found.containsValue(datacenter)) {
+        RemoteDatacenterClient servers = clients.get(datacenter);
+        if (servers == null || !datacenterByAddress.containsValue(datacenter)) {
             // Throw a non-retriable error, because only a new lookup can find a datacenter that is
             // discovered later.
             ApiException missing = missing();
@@ -226,25 +229,27 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
      */
     @Override
     public @Nullable ApiException missing() {
-        boolean isStarting = System.nanoTime() - began < FOUND_NANOS;
-        boolean isComplete = !found.isEmpty() && found.keySet().containsAll(sought.keySet());
-        return isComplete || !isStarting && !known.isEmpty()
+        boolean isStarting = System.nanoTime() - startNanos < DISCOVERY_TIMEOUT_NANOS;
+        boolean isComplete =
+                !datacenterByAddress.isEmpty()
+                        && datacenterByAddress.keySet().containsAll(discoveryDialers.keySet());
+        return isComplete || !isStarting && !clients.isEmpty()
                 ? null
                 : new ApiException(
                         isStarting ? ApiException.Kind.NO_LEADER : ApiException.Kind.UNREACHABLE,
                         "No path to datacenter: servers in retry_join_wan have not responded yet"
-                                + refused().map(why -> ": " + why).orElse(""));
+                                + rejectionReason().map(reason -> ": " + reason).orElse(""));
     }
 
     /** Returns the reason if the handshake with a listed server was rejected by either side. */
-    public Optional<String> refused() {
-        return transport.refusal(sought.keySet());
+    public Optional<String> rejectionReason() {
+        return transport.refusal(discoveryDialers.keySet());
     }
 
     @Override
     public List<String> names() {
-        return known.entrySet().stream()
-                .filter(entry -> found.containsValue(entry.getKey()))
+        return clients.entrySet().stream()
+                .filter(entry -> datacenterByAddress.containsValue(entry.getKey()))
                 .sorted(Map.Entry.comparingByKey())
                 .sorted(Comparator.comparingLong(entry -> entry.getValue().roundTripNanos()))
                 .map(Map.Entry::getKey)
@@ -253,13 +258,13 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
 
     /** Returns the servers of all remote datacenters. */
     public List<Member> members() {
-        return known.values().stream().flatMap(servers -> servers.members().stream()).toList();
+        return clients.values().stream().flatMap(servers -> servers.members().stream()).toList();
     }
 
     @Override
     public void close() {
         resolver.interrupt();
         transport.close();
-        known.values().forEach(RemoteDatacenterClient::close);
+        clients.values().forEach(RemoteDatacenterClient::close);
     }
 }

@@ -40,8 +40,8 @@ public final class MemberMetadataPublisher implements MembershipView {
     }
 
     @Override
-    public Optional<Peer> rival() {
-        return members.rival();
+    public Optional<Peer> conflictingMember() {
+        return members.conflictingMember();
     }
 
     @Override

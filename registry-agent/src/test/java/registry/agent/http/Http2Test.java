@@ -146,9 +146,9 @@ class Http2Test {
         HttpResponse<InputStream> log =
                 client.send(get("/v1/agent/monitor"), BodyHandlers.ofInputStream());
         assertThat(log.statusCode()).isEqualTo(200);
-        assertThat(api.http.live()).isEqualTo(1);
+        assertThat(api.http.openStreamCount()).isEqualTo(1);
         log.body().close();
-        await().atMost(60, SECONDS).until(() -> api.http.live() == 0);
+        await().atMost(60, SECONDS).until(() -> api.http.openStreamCount() == 0);
     }
 
     @Test

@@ -27,7 +27,7 @@ class HttpAccessRulesTest {
 
     private boolean reads(String host, InetAddress client, String agent) {
         var headers = Map.of("Host", host, "User-Agent", agent);
-        return guards.hostFault(client, headers::get) == null;
+        return guards.hostError(client, headers::get) == null;
     }
 
     @ParameterizedTest
@@ -85,9 +85,9 @@ class HttpAccessRulesTest {
     @Test
     void browsersAreKnownByWhatAPageCannotLeaveOut() {
         var page = new HashMap<>(Map.of("Host", "rebound.example", "Accept-Language", ""));
-        assertThat(guards.hostFault(ELSEWHERE, page::get)).isNotNull();
+        assertThat(guards.hostError(ELSEWHERE, page::get)).isNotNull();
         page.put("Sec-Fetch-Mode", "cors");
-        assertThat(guards.hostFault(ELSEWHERE, page::get)).as("fetch of Node").isNull();
+        assertThat(guards.hostError(ELSEWHERE, page::get)).as("fetch of Node").isNull();
     }
 
     /**
@@ -118,7 +118,7 @@ class HttpAccessRulesTest {
         assertThat(reads("rebound.example", HERE, userAgent)).isFalse();
         var spoofingPage =
                 Map.of("Host", "consul", "User-Agent", userAgent, "Accept-Language", "en");
-        assertThat(guards.hostFault(HERE, spoofingPage::get)).isNotNull();
+        assertThat(guards.hostError(HERE, spoofingPage::get)).isNotNull();
     }
 
     @Test
@@ -130,7 +130,7 @@ class HttpAccessRulesTest {
     @Test
     void whatAPageSaysOfItsHostCountsForNothing() {
         var headers = Map.of("Host", "rebound.example", "X-Forwarded-Host", "localhost");
-        assertThat(guards.hostFault(HERE, headers::get))
+        assertThat(guards.hostError(HERE, headers::get))
                 .isEqualTo(
                         "Host \"rebound.example\" is no name of this agent, see http_config.allowed_hosts");
     }

@@ -168,7 +168,7 @@ class ParserComplexityTest {
 
     private static void header(String text) {
         ApiResponse.isAccepted(text, "gzip");
-        GUARDS.hostFault(InetAddress.getLoopbackAddress(), name -> text);
+        GUARDS.hostError(InetAddress.getLoopbackAddress(), name -> text);
         GUARDS.isCrossSite(name -> text);
     }
 

@@ -28,7 +28,7 @@ class PerClientConnectionLimiterTest {
                 new Handler.Abstract() {
                     @Override
                     public boolean handle(Request request, Response response, Callback callback) {
-                        assertThat(connections.refusal(request)).isNull();
+                        assertThat(connections.checkLimit(request)).isNull();
                         callback.succeeded();
                         return true;
                     }

@@ -17,7 +17,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import registry.agent.config.AgentConfig.MetricsTargets;
 import registry.agent.config.AgentConfig.Telemetry;
-import registry.agent.metrics.Metrics.Finished;
+import registry.agent.metrics.Metrics.Report;
 import registry.api.ApiException;
 import registry.common.net.HostPort;
 import registry.rpc.ApiResponse;
@@ -103,10 +103,10 @@ class MetricsTest {
         }
         metrics.counter("rpc.query").count();
         // There is no finished one yet.
-        assertThat(metrics.finished().samples().getFirst().count()).isEqualTo(3);
+        assertThat(metrics.report().samples().getFirst().count()).isEqualTo(3);
         millis.addAndGet(10_000);
         applied.add(100);
-        Finished finished = metrics.finished();
+        Report finished = metrics.report();
         assertThat(finished.timestamp()).isEqualTo("2026-11-22 12:00:40 +0000 UTC");
         assertThat(finished.points()).isEmpty();
         assertThat(finished.counters())
@@ -122,7 +122,7 @@ class MetricsTest {
         assertThat(shown.mean()).isEqualTo(3);
         assertThat(shown.stddev()).isCloseTo(Math.sqrt(7), within(1e-9));
         millis.addAndGet(20_000);
-        assertThat(metrics.finished().samples()).isEmpty();
+        assertThat(metrics.report().samples()).isEmpty();
     }
 
     private static java.util.SortedMap<String, String> labels(String... pairs) {
@@ -133,25 +133,25 @@ class MetricsTest {
     void requestsHaveTheNamesOfBothTimes() {
         Metrics metrics = metrics(plain());
         metrics.requests("GET", "/v1/kv/").add(2);
-        assertThat(metrics.finished().samples())
+        assertThat(metrics.report().samples())
                 .extracting(Metrics.Interval::name)
                 .containsExactly("consul.api.http", "consul.http.GET.v1.kv._");
-        assertThat(metrics.finished().samples().getFirst().labels())
+        assertThat(metrics.report().samples().getFirst().labels())
                 .isEqualTo(Map.of("method", "GET", "path", "v1_kv_"));
         Metrics later =
                 metrics(
                         new Telemetry(
                                 Duration.ZERO, "host-1", "consul", false, MetricsTargets.NONE));
         later.requests("PUT", "/v1/agent/reload").add(2);
-        assertThat(later.finished().samples()).hasSize(1);
+        assertThat(later.report().samples()).hasSize(1);
     }
 
     @Test
     void gaugesCarryTheHostUnlessItIsDisabled() {
-        assertThat(metrics(plain()).finished().gauges().getFirst().name())
+        assertThat(metrics(plain()).report().gauges().getFirst().name())
                 .isEqualTo("consul.host-1.runtime.alloc_bytes");
         var without = new Telemetry(Duration.ZERO, "", "my", true, MetricsTargets.NONE);
-        assertThat(metrics(without).finished().gauges().getFirst().name())
+        assertThat(metrics(without).report().gauges().getFirst().name())
                 .isEqualTo("my.runtime.alloc_bytes");
     }
 
@@ -236,7 +236,7 @@ class MetricsTest {
         var metered = new MeteredServerClient(new NoServers(), metrics, false);
         metered.call(DESTROY);
         metered.call(ServerRequest.of(KvEndpoint.PUT, "k"));
-        assertThat(metrics.finished().samples())
+        assertThat(metrics.report().samples())
                 .extracting(Metrics.Interval::name)
                 .containsExactly("consul.kvs.apply", "consul.session.apply");
     }

@@ -30,7 +30,7 @@ class AgentCacheTest {
         }
         try {
             ApiResponse reply = site.call(wanted);
-            kept.keep(client, site, wanted, reply);
+            kept.put(client, site, wanted, reply);
             return reply;
         } catch (InterruptedException e) {
             throw new IllegalStateException(e);
@@ -67,14 +67,14 @@ class AgentCacheTest {
     @Test
     void ageIncludesAgeAtServerAndTimeInCache() throws InterruptedException {
         ApiResponse first = site.call(WEB);
-        kept.keep(
+        kept.put(
                 client,
                 site,
                 WEB,
                 first.with(new ApiResponse.QueryMeta(false, first.index(), true, 60_000)));
         await().until(() -> read(WEB).lastContactMillis() > 60_000);
 
-        kept.keep(client, site, WEB, site.call(WEB));
+        kept.put(client, site, WEB, site.call(WEB));
 
         assertThat(read(WEB).lastContactMillis()).isLessThan(60_000);
     }

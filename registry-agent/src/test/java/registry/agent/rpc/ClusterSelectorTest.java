@@ -13,7 +13,7 @@ import registry.agent.rpc.ClusterSelector.Selection;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.Predecessor;
 import registry.rpc.membership.ServerIdentity;
-import registry.rpc.membership.ServerMonitor.Response;
+import registry.rpc.membership.ServerIdentityPoller.Response;
 
 /** Runs the selector against a set of responding servers, with a clock in seconds. */
 class ClusterSelectorTest {

@@ -13,7 +13,7 @@ public interface MembershipView {
      * The prefix of the metadata keys that report why the catalog rejected a service. The service
      * ID follows the prefix.
      */
-    String REFUSED = "refused:";
+    String REJECTED_SERVICE_PREFIX = "refused:";
 
     /**
      * The prefix of the metadata keys whose values are warnings for operators about a member's
@@ -28,7 +28,7 @@ public interface MembershipView {
      * The metadata key that marks a failed member whose host is still reachable, meaning that only
      * its agent has stopped.
      */
-    String ENDED = "ended";
+    String AGENT_STOPPED = "ended";
 
     /**
      * The metadata key for the ID of a member's cluster. The value is absent or empty until the
@@ -46,7 +46,7 @@ public interface MembershipView {
      * The metadata key for the validity period of the CA certificates that signed a member's
      * certificates.
      */
-    String AUTHORITY = "tls:ca";
+    String CA_CERTIFICATE = "tls:ca";
 
     /**
      * A gossip member.
@@ -115,7 +115,7 @@ public interface MembershipView {
     }
 
     /** Returns the older agent that has this node's name or ID, if such an agent has responded. */
-    default Optional<Peer> rival() {
+    default Optional<Peer> conflictingMember() {
         return Optional.empty();
     }
 

@@ -29,12 +29,12 @@ public final class AutopilotFeature implements Feature {
     }
 
     /** Returns the server's shared health monitor. */
-    public static ServerHealthMonitor healthMonitor(ServerContext server) {
+    public static AutopilotHealthMonitor healthMonitor(ServerContext server) {
         return server.components()
                 .get(
-                        ServerHealthMonitor.class,
+                        AutopilotHealthMonitor.class,
                         () ->
-                                new ServerHealthMonitor(
+                                new AutopilotHealthMonitor(
                                         server.store(),
                                         server.consensus(),
                                         server.members(),

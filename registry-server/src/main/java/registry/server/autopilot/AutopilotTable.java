@@ -41,13 +41,14 @@ public final class AutopilotTable {
     public record Write(AutopilotConfig config, Verb verb, long cas) implements Op<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
-            AutopilotConfig before = AutopilotTable.config(tx);
-            boolean may = verb == Verb.SET || cas == (before == null ? 0 : before.modifyIndex());
-            if (may) {
-                long created = before == null ? tx.index() : before.createIndex();
-                tx.put(CONFIG, config.withIndexes(created, tx.index()));
+            AutopilotConfig existing = AutopilotTable.config(tx);
+            boolean shouldWrite =
+                    verb == Verb.SET || cas == (existing == null ? 0 : existing.modifyIndex());
+            if (shouldWrite) {
+                long createIndex = existing == null ? tx.index() : existing.createIndex();
+                tx.put(CONFIG, config.withIndexes(createIndex, tx.index()));
             }
-            return may;
+            return shouldWrite;
         }
     }
 }

@@ -38,7 +38,7 @@ import registry.server.autopilot.ServerMetadata.BootstrapVote;
 final class Bootstrap {
     sealed interface Step {
         /** The instruction to try again when the membership changes. */
-        record Wait(String why) implements Step {}
+        record Wait(String reason) implements Step {}
 
         record Vote(BootstrapVote vote) implements Step {}
 
@@ -52,7 +52,7 @@ final class Bootstrap {
         record Join(String clusterId) implements Step {}
 
         /** A conflict that an operator must resolve. */
-        record Stuck(String why) implements Step {}
+        record Conflict(String reason) implements Step {}
     }
 
     private Bootstrap() {}
@@ -68,7 +68,7 @@ final class Bootstrap {
     static Step next(
             ServerMetadata self,
             Collection<ServerMetadata> others,
-            boolean mayFoundAlone,
+            boolean mayBootstrapAlone,
             Supplier<String> newId) {
         Set<String> clusters =
                 others.stream()
@@ -82,12 +82,12 @@ final class Bootstrap {
             return new Step.Join(clusters.iterator().next());
         }
         if (clusters.size() > 1) {
-            return new Step.Stuck(
+            return new Step.Conflict(
                     "found multiple clusters in gossip, %s, and cannot choose which to join"
                             .formatted(clusters));
         }
         if (self.expect() == 1) {
-            return mayFoundAlone
+            return mayBootstrapAlone
                     ? new Step.Vote(new BootstrapVote(newId.get(), List.of(self.raftId())))
                     : new Step.Wait("looking for an existing cluster before bootstrapping");
         }
@@ -96,33 +96,33 @@ final class Bootstrap {
 
     private static Step afterVote(
             ServerMetadata self, Collection<ServerMetadata> others, Set<String> clusters) {
-        BootstrapVote mine = self.vote();
-        if (clusters.contains(mine.clusterId())) {
+        BootstrapVote localVote = self.vote();
+        if (clusters.contains(localVote.clusterId())) {
             return new Step.StartRaft();
         }
-        Set<String> missing = new HashSet<>(mine.founders());
+        Set<String> missing = new HashSet<>(localVote.initialVoters());
         missing.remove(self.raftId());
-        boolean broken = false;
+        boolean hasConflict = false;
         for (ServerMetadata other : others) {
-            if (other.vote().equals(mine)) {
+            if (other.vote().equals(localVote)) {
                 missing.remove(other.raftId());
-            } else if (mine.founders().contains(other.raftId())) {
-                broken |= other.vote().isCast() || !other.clusterId().isEmpty();
+            } else if (localVote.initialVoters().contains(other.raftId())) {
+                hasConflict |= other.vote().isCast() || !other.clusterId().isEmpty();
             }
         }
         if (missing.isEmpty()) {
             return new Step.StartRaft();
         }
-        if (broken && clusters.size() == 1) {
+        if (hasConflict && clusters.size() == 1) {
             return new Step.Join(clusters.iterator().next());
         }
-        return broken
-                ? new Step.Stuck(
+        return hasConflict
+                ? new Step.Conflict(
                         "servers have voted to bootstrap different clusters; stop the extra "
                                 + "servers and remove their data directories")
                 : new Step.Wait(
                         "waiting for bootstrap votes from %d of %d initial voters"
-                                .formatted(missing.size(), mine.founders().size()));
+                                .formatted(missing.size(), localVote.initialVoters().size()));
     }
 
     private static Step chooseVote(
@@ -130,39 +130,40 @@ final class Bootstrap {
         if (self.expect() == 0) {
             return new Step.Wait("no existing cluster found, and bootstrap_expect is not set");
         }
-        Set<BootstrapVote> given =
+        Set<BootstrapVote> castVotes =
                 others.stream()
                         .map(ServerMetadata::vote)
                         .filter(BootstrapVote::isCast)
                         .collect(Collectors.toSet());
-        if (given.size() > 1) {
-            return new Step.Stuck("servers have voted to bootstrap different clusters: " + given);
+        if (castVotes.size() > 1) {
+            return new Step.Conflict(
+                    "servers have voted to bootstrap different clusters: " + castVotes);
         }
-        if (given.size() == 1) {
-            BootstrapVote theirs = given.iterator().next();
-            return theirs.founders().contains(self.raftId())
-                    ? new Step.Vote(theirs)
+        if (castVotes.size() == 1) {
+            BootstrapVote proposal = castVotes.iterator().next();
+            return proposal.initialVoters().contains(self.raftId())
+                    ? new Step.Vote(proposal)
                     : new Step.Wait(
                             "other servers are bootstrapping a cluster, which this server will join");
         }
-        List<String> alike = new ArrayList<>(List.of(self.raftId()));
+        List<String> eligible = new ArrayList<>(List.of(self.raftId()));
         for (ServerMetadata other : others) {
             if (other.expect() == self.expect()) {
-                alike.add(other.raftId());
+                eligible.add(other.raftId());
             } else if (other.expect() != 0) {
-                return new Step.Stuck(
+                return new Step.Conflict(
                         "servers have different bootstrap_expect values: %d on this server, %d on another"
                                 .formatted(self.expect(), other.expect()));
             }
         }
-        if (alike.size() < self.expect()) {
+        if (eligible.size() < self.expect()) {
             return new Step.Wait(
-                    "found %d of %d expected servers".formatted(alike.size(), self.expect()));
+                    "found %d of %d expected servers".formatted(eligible.size(), self.expect()));
         }
-        alike.sort(Comparator.naturalOrder());
-        List<String> founders = List.copyOf(alike.subList(0, self.expect()));
-        return founders.getFirst().equals(self.raftId())
-                ? new Step.Vote(new BootstrapVote(newId.get(), founders))
+        eligible.sort(Comparator.naturalOrder());
+        List<String> initialVoters = List.copyOf(eligible.subList(0, self.expect()));
+        return initialVoters.getFirst().equals(self.raftId())
+                ? new Step.Vote(new BootstrapVote(newId.get(), initialVoters))
                 : new Step.Wait("waiting for another server to propose the initial voters");
     }
 }

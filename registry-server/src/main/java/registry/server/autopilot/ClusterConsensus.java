@@ -29,7 +29,7 @@ import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.MembershipView.State;
 import registry.rpc.membership.Predecessor;
 import registry.rpc.membership.ServerIdentity;
-import registry.rpc.membership.ServerMonitor;
+import registry.rpc.membership.ServerIdentityPoller;
 import registry.rpc.transport.Transport;
 import registry.server.autopilot.Bootstrap.Step;
 import registry.server.autopilot.ServerMetadata.BootstrapVote;
@@ -60,9 +60,9 @@ import registry.server.state.FeatureLevels;
  */
 public final class ClusterConsensus implements Consensus {
     private static final Logger log = LoggerFactory.getLogger(ClusterConsensus.class);
-    private static final long PERIOD_MILLIS = 1_000;
-    private static final long RETRY_MILLIS = 100;
-    private static final long SEEK_SECONDS = 5;
+    private static final long MAINTENANCE_INTERVAL_MILLIS = 1_000;
+    private static final long FOLLOW_UP_DELAY_MILLIS = 100;
+    private static final long DISCOVERY_TIMEOUT_SECONDS = 5;
 
     /**
      * The metadata key of the feature level that the cluster requires. Absent at the base level.
@@ -70,17 +70,17 @@ public final class ClusterConsensus implements Consensus {
     private static final String REQUIRED_LEVEL = "required_feature_level";
 
     private final ServerConfig config;
-    private final RaftStorage disk;
+    private final RaftStorage storage;
     private final StateMachine stateMachine;
     private final Transport transport;
     private final MembershipView members;
     private final ServerDirectory directory;
     private final VoterManager voters;
-    private final ServerMonitor monitor;
+    private final ServerIdentityPoller identityPoller;
     private final Succession succession;
-    private final boolean seeks;
+    private final boolean hasJoinAddresses;
     private final RaftListener listener;
-    private final long opened = System.nanoTime();
+    private final long startNanos = System.nanoTime();
     private final Semaphore changed = new Semaphore(0);
     private final Thread thread;
     private final HeapMonitor heap = HeapMonitor.ofProcess();
@@ -93,7 +93,7 @@ public final class ClusterConsensus implements Consensus {
     private volatile Map<String, Map<String, String>> reportedFacts = Map.of();
     private volatile @Nullable JraftNode raft;
     private volatile boolean closed;
-    private final LogRateLimiter reports = new LogRateLimiter(Duration.ofSeconds(10));
+    private final LogRateLimiter logLimiter = new LogRateLimiter(Duration.ofSeconds(10));
 
     /**
      * Starts the search for a cluster. Raft is started before this constructor returns if the
@@ -106,38 +106,40 @@ public final class ClusterConsensus implements Consensus {
      *     the remedy
      */
     public ClusterConsensus(
-            RaftStorage disk,
+            RaftStorage storage,
             ServerConfig config,
             StateMachine stateMachine,
             Transport transport,
             MembershipView members,
-            boolean seeks,
+            boolean hasJoinAddresses,
             RaftListener listener)
             throws IOException {
-        this.disk = disk;
+        this.storage = storage;
         this.config = config;
         this.stateMachine = stateMachine;
         this.transport = transport;
         this.members = members;
-        this.seeks = seeks;
+        this.hasJoinAddresses = hasJoinAddresses;
         this.listener = listener;
-        this.directory = new ServerDirectory(config, disk, members);
-        this.voters = new VoterManager(disk, directory, config, stateMachine::requiredFeatureLevel);
+        this.directory = new ServerDirectory(config, storage, members);
+        this.voters =
+                new VoterManager(storage, directory, config, stateMachine::requiredFeatureLevel);
         this.thread = Thread.ofPlatform().daemon().name("cluster").unstarted(this::loop);
-        this.monitor =
-                new ServerMonitor(
+        this.identityPoller =
+                new ServerIdentityPoller(
                         transport, config.datacenter(), config.nodeId(), changed::release);
-        this.succession = new Succession(disk.clonedClusterIds());
+        this.succession = new Succession(storage.clonedClusterIds());
         this.identity = identity(new TreeMap<>());
         Succession.requireNotReplaced(config.dataDir());
-        PeersFile.apply(disk, config);
-        if (!disk.clusterId().isEmpty() && (disk.hasHistory() || disk.initialVoters().isEmpty())) {
-            takePart();
+        PeersFile.apply(storage, config);
+        if (!storage.clusterId().isEmpty()
+                && (storage.hasHistory() || storage.initialVoters().isEmpty())) {
+            startRaft();
         } else {
             bootstrap();
         }
         publish();
-        transport.serve(ServerMonitor.service(config.nodeId(), () -> identity));
+        transport.serve(ServerIdentityPoller.service(config.nodeId(), () -> identity));
         members.onChange(changed::release);
         thread.start();
     }
@@ -145,19 +147,20 @@ public final class ClusterConsensus implements Consensus {
     private void loop() {
         try {
             while (!closed) {
-                boolean again = false;
+                boolean hasMoreWork = false;
                 try {
                     publish();
-                    monitor.poll(directory.addressesToMonitor());
+                    identityPoller.poll(directory.addressesToMonitor());
                     directory.update(responding());
-                    again = raft == null ? bootstrap() : maintain();
+                    hasMoreWork = raft == null ? bootstrap() : maintain();
                 } catch (ApiException e) {
                     log.warn("failed to change Raft configuration: error=\"{}\"", e.text());
                 } catch (IOException | RuntimeException e) {
                     log.error("cluster maintenance failed", e);
                 }
                 if (changed.tryAcquire(
-                        again ? RETRY_MILLIS : PERIOD_MILLIS, TimeUnit.MILLISECONDS)) {
+                        hasMoreWork ? FOLLOW_UP_DELAY_MILLIS : MAINTENANCE_INTERVAL_MILLIS,
+                        TimeUnit.MILLISECONDS)) {
                     changed.drainPermits();
                 }
             }
@@ -167,7 +170,9 @@ public final class ClusterConsensus implements Consensus {
     }
 
     private List<ServerIdentity> responding() {
-        return monitor.responses().stream().map(ServerMonitor.Response::server).toList();
+        return identityPoller.responses().stream()
+                .map(ServerIdentityPoller.Response::server)
+                .toList();
     }
 
     private ServerIdentity identity(SortedMap<String, String> facts) {
@@ -175,34 +180,39 @@ public final class ClusterConsensus implements Consensus {
                 config.datacenter(),
                 config.nodeId(),
                 config.nodeName(),
-                directory.ownAddress(),
+                directory.localAddress(),
                 facts,
-                succession.claims(disk.predecessors()),
-                !ofRaft(now -> now.members().leaderId(), "").isEmpty(),
-                ofRaft(now -> now.members().peers(), List.<Peer>of()).stream()
+                succession.claims(storage.predecessors()),
+                !queryRaft(node -> node.members().leaderId(), "").isEmpty(),
+                queryRaft(node -> node.members().peers(), List.<Peer>of()).stream()
                         .map(Peer::id)
                         .toList());
     }
 
-    private ServerMetadata facts() {
-        List<String> founders = disk.initialVoters();
-        var vote = new BootstrapVote(founders.isEmpty() ? "" : disk.clusterId(), founders);
-        String cluster = raft == null ? "" : disk.clusterId();
-        return new ServerMetadata(disk.raftId(), cluster, config.options().bootstrapExpect(), vote);
+    private ServerMetadata localMetadata() {
+        List<String> initialVoters = storage.initialVoters();
+        var vote =
+                new BootstrapVote(
+                        initialVoters.isEmpty() ? "" : storage.clusterId(), initialVoters);
+        String cluster = raft == null ? "" : storage.clusterId();
+        return new ServerMetadata(
+                storage.raftId(), cluster, config.options().bootstrapExpect(), vote);
     }
 
     private void publish() {
-        SortedMap<String, String> facts = facts().toMap();
-        String room = MemoryAdmissionControl.fact(heap);
-        facts.put(MemoryAdmissionControl.FACT, room);
+        SortedMap<String, String> facts = localMetadata().toMap();
+        String memoryStatus = MemoryAdmissionControl.fact(heap);
+        facts.put(MemoryAdmissionControl.FACT, memoryStatus);
         if (stateMachine.requiredFeatureLevel() > FeatureLevels.BASE) {
             facts.put(REQUIRED_LEVEL, String.valueOf(stateMachine.requiredFeatureLevel()));
         }
-        Set<String> unreached = ofRaft(now -> now.members().unreachableVoters(), Set.of());
-        if (!unreached.isEmpty()) {
-            facts.put(VoterManager.UNREACHED, String.join(",", new TreeSet<>(unreached)));
+        Set<String> unreachable = queryRaft(node -> node.members().unreachableVoters(), Set.of());
+        if (!unreachable.isEmpty()) {
+            facts.put(
+                    VoterManager.UNREACHABLE_VOTERS_KEY,
+                    String.join(",", new TreeSet<>(unreachable)));
         }
-        if (disk.isStalled()) {
+        if (storage.isStalled()) {
             facts.put(
                     MembershipView.DISK_STALLED,
                     "writes to the data directory are stalled; check the disk");
@@ -246,23 +256,27 @@ public final class ClusterConsensus implements Consensus {
                         others.removeIf(other ->
                                 !other.clusterId().isEmpty()
                                         && !other.clusterId().equals(cluster)));
-        boolean mayFoundAlone = !seeks || hasSoughtLongEnough(others);
+        boolean mayBootstrapAlone = !hasJoinAddresses || isDiscoveryOver(others);
         Step step =
-                Bootstrap.next(facts(), others, mayFoundAlone, () -> UUID.randomUUID().toString());
+                Bootstrap.next(
+                        localMetadata(),
+                        others,
+                        mayBootstrapAlone,
+                        () -> UUID.randomUUID().toString());
         switch (step) {
-            case Step.Wait wait -> report(wait.why(), false);
-            case Step.Stuck stuck -> report(stuck.why(), true);
+            case Step.Wait wait -> logBootstrapStatus(wait.reason(), false);
+            case Step.Conflict conflict -> logBootstrapStatus(conflict.reason(), true);
             case Step.Vote next -> {
                 log.info(
                         "bootstrapping cluster: cluster_id={} initial_voters={}",
                         next.vote().clusterId(),
-                        next.vote().founders());
-                disk.bind(next.vote().clusterId(), next.vote().founders());
+                        next.vote().initialVoters());
+                storage.bind(next.vote().clusterId(), next.vote().initialVoters());
                 publish();
-                return next.vote().founders().size() > 1 || bootstrap();
+                return next.vote().initialVoters().size() > 1 || bootstrap();
             }
-            case Step.StartRaft part -> {
-                takePart();
+            case Step.StartRaft start -> {
+                startRaft();
                 publish();
             }
             case Step.Join join
@@ -272,7 +286,7 @@ public final class ClusterConsensus implements Consensus {
                                             && server.clusterId().equals(join.clusterId())) ->
                     // Wait for a leader, because the cluster's servers may be in the process of
                     // being replaced by empty ones.
-                    report(
+                    logBootstrapStatus(
                             "waiting for a leader of cluster %s to respond on the RPC port"
                                     .formatted(join.clusterId()),
                             false);
@@ -281,8 +295,8 @@ public final class ClusterConsensus implements Consensus {
                     return false;
                 }
                 log.info("joining cluster: cluster_id={}", join.clusterId());
-                disk.bind(join.clusterId(), List.of());
-                takePart();
+                storage.bind(join.clusterId(), List.of());
+                startRaft();
                 publish();
             }
         }
@@ -304,7 +318,7 @@ public final class ClusterConsensus implements Consensus {
                         .filter(id -> !id.isEmpty())
                         .distinct()
                         .toList();
-        return clusters.size() == 1 && disk.initialVoters().isEmpty()
+        return clusters.size() == 1 && storage.initialVoters().isEmpty()
                 ? Optional.of(clusters.getFirst())
                 : Optional.empty();
     }
@@ -314,29 +328,37 @@ public final class ClusterConsensus implements Consensus {
      * servers with {@code bootstrap_expect} 1 are looking, only the one with the lowest Raft ID
      * does so.
      */
-    private boolean hasSoughtLongEnough(List<ServerMetadata> others) {
+    private boolean isDiscoveryOver(List<ServerMetadata> others) {
         boolean isFirst =
                 others.stream()
                         .filter(other -> other.expect() == 1)
-                        .allMatch(other -> disk.raftId().compareTo(other.raftId()) < 0);
-        return isFirst && System.nanoTime() - opened > TimeUnit.SECONDS.toNanos(SEEK_SECONDS);
+                        .allMatch(other -> storage.raftId().compareTo(other.raftId()) < 0);
+        return isFirst
+                && System.nanoTime() - startNanos
+                        > TimeUnit.SECONDS.toNanos(DISCOVERY_TIMEOUT_SECONDS);
     }
 
-    private void report(String why, boolean isTrouble) {
-        if (reports.allows(why)) {
-            log.atLevel(isTrouble ? Level.ERROR : Level.INFO)
+    private void logBootstrapStatus(String reason, boolean isError) {
+        if (logLimiter.allows(reason)) {
+            log.atLevel(isError ? Level.ERROR : Level.INFO)
                     .log(
-                            isTrouble
+                            isError
                                     ? "failed to join or bootstrap cluster: reason=\"{}\""
                                     : "waiting to join or bootstrap cluster: reason=\"{}\"",
-                            why);
+                            reason);
         }
     }
 
-    private void takePart() throws IOException {
+    private void startRaft() throws IOException {
         JraftNode started =
                 new JraftNode(
-                        disk, config, stateMachine, disk::halt, transport, directory::at, listener);
+                        storage,
+                        config,
+                        stateMachine,
+                        storage::halt,
+                        transport,
+                        directory::socketAddress,
+                        listener);
         raft = started;
         connect(started);
         if (closed) {
@@ -349,47 +371,50 @@ public final class ClusterConsensus implements Consensus {
      * work may be possible soon.
      */
     private boolean maintain() throws IOException {
-        JraftNode group = raft;
-        if (group == null) {
+        JraftNode node = raft;
+        if (node == null) {
             return false;
         }
         stopIfReplaced();
         learnPredecessors();
         reportOtherClusters();
-        reportIfTooOld(disk.clusterId());
-        connect(group);
-        group.maintain();
-        if (!group.isLeader()) {
-            voters.follow();
+        reportIfTooOld(storage.clusterId());
+        connect(node);
+        node.maintain();
+        if (!node.isLeader()) {
+            voters.resetLeaderState();
             return false;
         }
         // Make no changes while a recovery claim is pending. Removing the recovered server from
         // the voters would make a valid claim appear false.
-        return !group.isReadyLeader() || !succession.hasPendingClaim() && voters.change(group);
+        return !node.isReadyLeader() || !succession.hasPendingClaim() && voters.reconcile(node);
     }
 
     private void stopIfReplaced() throws IOException {
         Set<String> copies = succession.copies();
         Optional<ServerIdentity> successor =
                 succession.successor(
-                        identity, monitor.responses(), directory::addressOf, System.nanoTime());
+                        identity,
+                        identityPoller.responses(),
+                        directory::addressOf,
+                        System.nanoTime());
         if (!succession.copies().equals(copies)) {
             log.warn(
                     "peers.json was applied to a copy of a server's disk; neither cluster replaces the other: other_cluster_ids={}",
                     succession.copies());
-            disk.setClonedClusterIds(succession.copies());
+            storage.setClonedClusterIds(succession.copies());
         }
         if (successor.isPresent()) {
-            disk.halt(Succession.markReplaced(config.dataDir(), successor.get()));
+            storage.halt(Succession.markReplaced(config.dataDir(), successor.get()));
         }
     }
 
     /** Copies the predecessors to a server that joined after the recovery. */
     private void learnPredecessors() {
         for (ServerIdentity server : responding()) {
-            if (server.clusterId().equals(disk.clusterId())
-                    && server.predecessors().size() > disk.predecessors().size()) {
-                disk.setPredecessors(server.predecessors());
+            if (server.clusterId().equals(storage.clusterId())
+                    && server.predecessors().size() > storage.predecessors().size()) {
+                storage.setPredecessors(server.predecessors());
             }
         }
     }
@@ -400,17 +425,17 @@ public final class ClusterConsensus implements Consensus {
      */
     private void reportOtherClusters() {
         for (ServerIdentity server : responding()) {
-            String theirs = server.clusterId();
-            if (!theirs.isEmpty()
-                    && !theirs.equals(disk.clusterId())
-                    && reports.allows(server.nodeId())) {
+            String otherClusterId = server.clusterId();
+            if (!otherClusterId.isEmpty()
+                    && !otherClusterId.equals(storage.clusterId())
+                    && logLimiter.allows(server.nodeId())) {
                 log.error(
                         "ignoring server that belongs to another cluster: server={} address={} "
                                 + "cluster_id={} local_cluster_id={}",
                         server.name(),
                         server.address(),
-                        theirs,
-                        disk.clusterId());
+                        otherClusterId,
+                        storage.clusterId());
             }
         }
     }
@@ -419,19 +444,19 @@ public final class ClusterConsensus implements Consensus {
      * Maintains connections to all Raft peers and joining servers, and stores the addresses of the
      * peers.
      */
-    private void connect(JraftNode group) {
-        Set<String> wanted = new HashSet<>();
-        group.members().peers().forEach(peer -> wanted.add(peer.id()));
+    private void connect(JraftNode node) {
+        Set<String> raftIds = new HashSet<>();
+        node.members().peers().forEach(peer -> raftIds.add(peer.id()));
         for (VoterChangePlanner.Candidate candidate : directory.candidates()) {
             if (candidate.member().state() == State.ALIVE
                     && directory.isVerified(candidate.facts().raftId())
-                    && candidate.facts().clusterId().equals(disk.clusterId())) {
-                wanted.add(candidate.facts().raftId());
+                    && candidate.facts().clusterId().equals(storage.clusterId())) {
+                raftIds.add(candidate.facts().raftId());
             }
         }
-        group.members().connectOnly(wanted);
-        directory.keep(group.members().peers());
-        Map<String, Map<String, String>> facts = directory.reportedFacts(group.members().peers());
+        node.members().connectOnly(raftIds);
+        directory.saveAddresses(node.members().peers());
+        Map<String, Map<String, String>> facts = directory.reportedFacts(node.members().peers());
         facts.put(config.nodeId(), identity.facts());
         if (!facts.equals(reportedFacts)) {
             reportedFacts = Map.copyOf(facts);
@@ -451,7 +476,7 @@ public final class ClusterConsensus implements Consensus {
                         .max()
                         .orElse(FeatureLevels.BASE);
         int supported = stateMachine.supportedFeatureLevel();
-        if (required > supported && reports.allows(REQUIRED_LEVEL)) {
+        if (required > supported && logLimiter.allows(REQUIRED_LEVEL)) {
             log.error(
                     "failed to join cluster: cluster_id={} error=\"{}\"",
                     clusterId,
@@ -462,13 +487,13 @@ public final class ClusterConsensus implements Consensus {
 
     @Override
     public List<PeerLevel> featureLevels() {
-        return ofRaft(
+        return queryRaft(
                 node ->
                         node.members().peers().stream()
                                 .map(peer ->
                                         new PeerLevel(
                                                 peer.id(),
-                                                directory.named(peer),
+                                                directory.resolve(peer),
                                                 node.members().featureLevel(peer.id())))
                                 .toList(),
                 List.of());
@@ -498,74 +523,75 @@ public final class ClusterConsensus implements Consensus {
     public void relinquishLeadership() {
         JraftNode leading = raft;
         if (leading != null) {
-            voters.handOver(leading);
+            voters.relinquishLeadership(leading);
         }
     }
 
     @Override
     public void awaitRemoval() {
-        JraftNode leaving = raft;
-        if (leaving != null) {
-            voters.awaitRelease(leaving);
+        JraftNode node = raft;
+        if (node != null) {
+            voters.awaitRemoval(node);
         }
     }
 
     /** Applies a function to the Raft node, or returns {@code fallback} if Raft has not started. */
-    private <T> T ofRaft(Function<JraftNode, T> question, T otherwise) {
-        JraftNode now = raft;
-        return now == null ? otherwise : question.apply(now);
+    private <T> T queryRaft(Function<JraftNode, T> query, T fallback) {
+        JraftNode node = raft;
+        return node == null ? fallback : query.apply(node);
     }
 
     @Override
     public CompletableFuture<Object> propose(byte[] command) {
-        return ofRaft(
-                now -> now.propose(command),
+        return queryRaft(
+                node -> node.propose(command),
                 CompletableFuture.failedFuture(ApiException.noLeader()));
     }
 
     @Override
     public CompletableFuture<Void> readIndex() {
-        return ofRaft(
+        return queryRaft(
                 JraftNode::readIndex, CompletableFuture.failedFuture(ApiException.noLeader()));
     }
 
     @Override
     public boolean isReadyLeader() {
-        return ofRaft(JraftNode::isReadyLeader, false);
+        return queryRaft(JraftNode::isReadyLeader, false);
     }
 
     @Override
     public String leaderId() {
-        return ofRaft(now -> directory.named(now.members().leaderId()).id(), "");
+        return queryRaft(node -> directory.resolve(node.members().leaderId()).id(), "");
     }
 
     @Override
     public String leaderAddress() {
-        String leader = ofRaft(now -> now.members().leaderId(), "");
-        return leader.isEmpty() ? "" : directory.named(leader).address();
+        String leader = queryRaft(node -> node.members().leaderId(), "");
+        return leader.isEmpty() ? "" : directory.resolve(leader).address();
     }
 
     @Override
     public long lastContactMillis() {
-        return ofRaft(JraftNode::lastContactMillis, NEVER);
+        return queryRaft(JraftNode::lastContactMillis, NEVER);
     }
 
     @Override
     public List<Peer> peers() {
-        return ofRaft(
-                now -> now.members().peers().stream().map(directory::named).toList(), List.of());
+        return queryRaft(
+                node -> node.members().peers().stream().map(directory::resolve).toList(),
+                List.of());
     }
 
     @Override
     public Set<String> unreachableVoters() {
-        return ofRaft(now -> now.members().unreachableVoters(), Set.<String>of()).stream()
-                .map(raftId -> directory.named(raftId).address())
+        return queryRaft(node -> node.members().unreachableVoters(), Set.<String>of()).stream()
+                .map(raftId -> directory.resolve(raftId).address())
                 .collect(Collectors.toSet());
     }
 
     @Override
     public List<FollowerProgress> progress() {
-        return ofRaft(now -> now.members().progress(directory::named), List.of());
+        return queryRaft(node -> node.members().progress(directory::resolve), List.of());
     }
 
     @Override
@@ -575,28 +601,28 @@ public final class ClusterConsensus implements Consensus {
 
     @Override
     public void removeVoter(String raftId) {
-        voters.remove(leading(), raftId);
+        voters.remove(requireLeader(), raftId);
     }
 
     @Override
     public void transferLeadership(String id) {
-        voters.transfer(leading(), id);
+        voters.transfer(requireLeader(), id);
     }
 
-    private JraftNode leading() {
-        JraftNode now = raft;
-        if (now == null || !now.isLeader()) {
+    private JraftNode requireLeader() {
+        JraftNode node = raft;
+        if (node == null || !node.isLeader()) {
             throw ApiException.noLeader();
         }
-        return now;
+        return node;
     }
 
     @Override
     public SortedMap<String, String> stats() {
         SortedMap<String, String> stats =
-                ofRaft(
+                queryRaft(
                         JraftNode::stats,
-                        new TreeMap<>(Map.of("raft_id", disk.raftId(), "state", "Follower")));
+                        new TreeMap<>(Map.of("raft_id", storage.raftId(), "state", "Follower")));
         stats.put("feature_level_required", String.valueOf(stateMachine.requiredFeatureLevel()));
         stats.put("feature_level_supported", String.valueOf(stateMachine.supportedFeatureLevel()));
         return stats;
@@ -606,10 +632,10 @@ public final class ClusterConsensus implements Consensus {
     public void close() {
         closed = true;
         thread.interrupt();
-        monitor.close();
-        JraftNode now = raft;
-        if (now != null) {
-            now.close();
+        identityPoller.close();
+        JraftNode node = raft;
+        if (node != null) {
+            node.close();
         }
         directory.awaitWritten();
     }

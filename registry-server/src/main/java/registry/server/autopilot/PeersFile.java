@@ -32,40 +32,40 @@ final class PeersFile {
      * @throws IOException if the file is invalid or the server has no Raft data, in which case
      *     nothing is changed
      */
-    static void apply(RaftStorage disk, ServerConfig config) throws IOException {
+    static void apply(RaftStorage storage, ServerConfig config) throws IOException {
         Path file = config.dataDir().resolve("raft").resolve("peers.json");
         if (!Files.exists(file)) {
             return;
         }
         String address = IpAddresses.withPort(config.address(), config.rpcPort());
-        if (!namesOnly(address, config.nodeId(), Json.mapper().readTree(file.toFile()))) {
+        if (!listsOnly(address, config.nodeId(), Json.mapper().readTree(file.toFile()))) {
             throw new IOException(
                     ("%s must list only this server, as [{\"id\": \"%s\", \"address\": "
                                     + "\"%s\"}]; start the other servers with empty data directories")
                             .formatted(file, config.nodeId(), address));
         }
-        if (!disk.hasHistory()) {
+        if (!storage.hasHistory()) {
             throw new IOException(
                     ("cannot recover with %s because this server has no Raft data; use a "
                                     + "server that has the cluster's data")
                             .formatted(file));
         }
-        String before = disk.clusterId();
-        disk.recoverAsSoleVoter(UUID.randomUUID().toString());
+        String previousClusterId = storage.clusterId();
+        storage.recoverAsSoleVoter(UUID.randomUUID().toString());
         Files.delete(file);
         log.warn(
                 "recovered from peers.json as the only voter of a new cluster: file={} "
                         + "cluster_id={} previous_cluster_id={}",
                 file,
-                disk.clusterId(),
-                before);
+                storage.clusterId(),
+                previousClusterId);
     }
 
     /**
      * Returns whether the file lists only this server. Accepts both Consul formats: address strings
      * (Raft protocol 2 and earlier) and objects (Raft protocol 3).
      */
-    private static boolean namesOnly(String address, String nodeId, JsonNode peers) {
+    private static boolean listsOnly(String address, String nodeId, JsonNode peers) {
         if (!peers.isArray() || peers.size() != 1) {
             return false;
         }

@@ -17,7 +17,7 @@ import registry.common.net.IpAddresses;
 import registry.rpc.membership.MembershipView;
 import registry.rpc.membership.MembershipView.State;
 import registry.rpc.membership.ServerIdentity;
-import registry.rpc.membership.ServerMonitor;
+import registry.rpc.membership.ServerIdentityPoller;
 import registry.server.config.ServerConfig;
 import registry.server.raft.Consensus.Peer;
 import registry.server.raft.RaftStorage;
@@ -33,7 +33,7 @@ import registry.server.raft.RaftStorage;
 final class ServerDirectory {
     private final ServerConfig config;
     private final String address;
-    private final RaftStorage disk;
+    private final RaftStorage storage;
     private final MembershipView members;
 
     /** The last identity that each server of this cluster reported, by Raft ID. */
@@ -43,28 +43,28 @@ final class ServerDirectory {
      * The gossip member for each Raft ID. Verified servers and stored peers remain here after
      * gossip has removed them.
      */
-    private final Map<String, MembershipView.Peer> seen = new ConcurrentHashMap<>();
+    private final Map<String, MembershipView.Peer> gossipMembers = new ConcurrentHashMap<>();
 
     private volatile boolean changed = true;
 
     /** The addresses of the other servers that are stored on disk. */
-    private volatile SortedMap<String, InetSocketAddress> kept;
+    private volatile SortedMap<String, InetSocketAddress> storedAddresses;
 
     /** The thread that performs the latest write of {@link #storedAddresses}. */
     @GuardedBy("this")
     private @Nullable Thread writer;
 
-    ServerDirectory(ServerConfig config, RaftStorage disk, MembershipView members) {
+    ServerDirectory(ServerConfig config, RaftStorage storage, MembershipView members) {
         this.config = config;
         this.address = IpAddresses.withPort(config.address(), config.rpcPort());
-        this.disk = disk;
+        this.storage = storage;
         this.members = members;
-        this.kept = disk.addresses();
+        this.storedAddresses = storage.addresses();
         members.onChange(() -> changed = true);
     }
 
     /** Returns this server's own RPC address as {@code ip:port}. */
-    String ownAddress() {
+    String localAddress() {
         return address;
     }
 
@@ -72,10 +72,11 @@ final class ServerDirectory {
      * Returns the addresses to poll: those of the servers in gossip and those of the Raft peers.
      */
     Set<String> addressesToMonitor() {
-        Set<String> addresses = new HashSet<>(ServerMonitor.proposedAddresses(members).keySet());
-        kept.keySet().forEach(raftId -> addresses.add(addressOf(raftId)));
+        Set<String> addresses =
+                new HashSet<>(ServerIdentityPoller.proposedAddresses(members).keySet());
+        storedAddresses.keySet().forEach(raftId -> addresses.add(addressOf(raftId)));
         // If this server runs on a copy of a disk, the original is not in the member table.
-        members.rival()
+        members.conflictingMember()
                 .filter(MembershipView.Peer::server)
                 .ifPresent(rival ->
                         addresses.add(IpAddresses.withPort(rival.address(), rival.rpcPort())));
@@ -88,24 +89,24 @@ final class ServerDirectory {
      * it responds there, even if a copy of its disk responds elsewhere.
      */
     void update(List<ServerIdentity> responding) {
-        List<ServerIdentity> own =
+        List<ServerIdentity> eligible =
                 responding.stream()
                         .filter(server ->
                                 server.clusterId().isEmpty()
-                                        || server.clusterId().equals(disk.clusterId()))
-                        .filter(server -> !server.raftId().equals(disk.raftId()))
+                                        || server.clusterId().equals(storage.clusterId()))
+                        .filter(server -> !server.raftId().equals(storage.raftId()))
                         .toList();
-        for (ServerIdentity server : own) {
+        for (ServerIdentity server : eligible) {
             ServerIdentity known = verified.get(server.raftId());
-            boolean isStillThere =
+            boolean respondsAtKnownAddress =
                     known != null
-                            && own.stream()
+                            && eligible.stream()
                                     .anyMatch(other ->
                                             other.raftId().equals(known.raftId())
                                                     && other.address().equals(known.address()));
             if (!server.equals(known)
                     && (known == null
-                            || !isStillThere
+                            || !respondsAtKnownAddress
                             || known.address().equals(server.address()))) {
                 verified.put(server.raftId(), server);
                 changed = true;
@@ -122,9 +123,9 @@ final class ServerDirectory {
      * Returns the metadata of the given servers by node ID, omitting servers that have never
      * responded.
      */
-    Map<String, Map<String, String>> reportedFacts(List<Peer> group) {
+    Map<String, Map<String, String>> reportedFacts(List<Peer> peers) {
         Map<String, Map<String, String>> facts = new HashMap<>();
-        for (Peer peer : group) {
+        for (Peer peer : peers) {
             ServerIdentity server = verified.get(peer.id());
             if (server != null) {
                 facts.put(server.nodeId(), server.facts());
@@ -154,17 +155,18 @@ final class ServerDirectory {
                     server == null ? gossiped : withFacts(gossiped, server.facts());
             candidates.add(
                     new VoterChangePlanner.Candidate(member, ServerMetadata.of(member.facts())));
-            seen.merge(raftId, member, ServerDirectory::better);
+            gossipMembers.merge(raftId, member, ServerDirectory::preferAlive);
         }
         Set<String> listed =
                 candidates.stream()
                         .map(candidate -> candidate.facts().raftId())
                         .collect(Collectors.toSet());
-        seen.keySet()
+        gossipMembers
+                .keySet()
                 .removeIf(raftId ->
                         !listed.contains(raftId)
                                 && !isVerified(raftId)
-                                && !kept.containsKey(raftId));
+                                && !storedAddresses.containsKey(raftId));
         return List.copyOf(candidates);
     }
 
@@ -182,25 +184,28 @@ final class ServerDirectory {
     }
 
     /** Prefers the live member, because a renamed server stays listed under its old name. */
-    private static MembershipView.Peer better(MembershipView.Peer known, MembershipView.Peer said) {
+    private static MembershipView.Peer preferAlive(
+            MembershipView.Peer known, MembershipView.Peer update) {
         return known.state() == State.ALIVE
-                        && said.state() != State.ALIVE
-                        && !known.id().equals(said.id())
+                        && update.state() != State.ALIVE
+                        && !known.id().equals(update.id())
                 ? known
-                : said;
+                : update;
     }
 
     MembershipView.@Nullable Peer member(String raftId) {
         if (changed) {
             candidates();
         }
-        return seen.get(raftId);
+        return gossipMembers.get(raftId);
     }
 
     /** Returns a server's verified or stored address, or null if it has neither. */
-    @Nullable InetSocketAddress at(String raftId) {
+    @Nullable InetSocketAddress socketAddress(String raftId) {
         ServerIdentity server = verified.get(raftId);
-        return server == null ? kept.get(raftId) : IpAddresses.socketAddress(server.address());
+        return server == null
+                ? storedAddresses.get(raftId)
+                : IpAddresses.socketAddress(server.address());
     }
 
     /**
@@ -208,10 +213,11 @@ final class ServerDirectory {
      * address is unknown.
      */
     String addressOf(String raftId) {
-        InetSocketAddress at = at(raftId);
-        return at == null
+        InetSocketAddress socketAddress = socketAddress(raftId);
+        return socketAddress == null
                 ? ""
-                : IpAddresses.withPort(IpAddresses.shortest(at.getAddress()), at.getPort());
+                : IpAddresses.withPort(
+                        IpAddresses.shortest(socketAddress.getAddress()), socketAddress.getPort());
     }
 
     /**
@@ -219,26 +225,28 @@ final class ServerDirectory {
      * addresses are written after every change, and once per process to restore a lost row backup.
      * The write runs in the background, so a stalled disk does not block the caller.
      */
-    synchronized void keep(List<Peer> group) {
+    synchronized void saveAddresses(List<Peer> peers) {
         SortedMap<String, InetSocketAddress> found = new TreeMap<>();
-        for (Peer peer : group) {
-            InetSocketAddress at = at(peer.id());
-            if (at != null && !at.isUnresolved() && !peer.id().equals(disk.raftId())) {
-                found.put(peer.id(), at);
+        for (Peer peer : peers) {
+            InetSocketAddress socketAddress = socketAddress(peer.id());
+            if (socketAddress != null
+                    && !socketAddress.isUnresolved()
+                    && !peer.id().equals(storage.raftId())) {
+                found.put(peer.id(), socketAddress);
             }
         }
         // A stored empty list means that this is the only server, so do not store one merely
         // because the addresses are unknown.
         boolean isKnown =
                 !found.isEmpty()
-                        || group.stream().map(Peer::id).toList().equals(List.of(disk.raftId()));
-        if (isKnown && (writer == null || (!found.equals(kept) && !writer.isAlive()))) {
-            kept = found;
+                        || peers.stream().map(Peer::id).toList().equals(List.of(storage.raftId()));
+        if (isKnown && (writer == null || (!found.equals(storedAddresses) && !writer.isAlive()))) {
+            storedAddresses = found;
             writer =
                     Thread.ofPlatform()
                             .daemon()
                             .name("peer-addresses")
-                            .start(() -> disk.saveAddresses(found));
+                            .start(() -> storage.saveAddresses(found));
         }
     }
 
@@ -254,13 +262,13 @@ final class ServerDirectory {
     }
 
     /** Returns the node that has a Raft ID. An unknown node is identified by the Raft ID alone. */
-    Peer named(String raftId) {
-        return named(new Peer(raftId, "", "", true, true));
+    Peer resolve(String raftId) {
+        return resolve(new Peer(raftId, "", "", true, true));
     }
 
     /** Returns a copy of a Raft peer with its node ID, name and address filled in. */
-    Peer named(Peer peer) {
-        if (peer.id().equals(disk.raftId())) {
+    Peer resolve(Peer peer) {
+        if (peer.id().equals(storage.raftId())) {
             return new Peer(
                     config.nodeId(), config.nodeName(), address, peer.leader(), peer.voter());
         }

@@ -25,21 +25,21 @@ public record ServerMetadata(String raftId, String clusterId, int expect, Bootst
      * A vote to bootstrap a cluster with the given ID and initial voters. A server casts at most
      * one vote per Raft ID.
      */
-    record BootstrapVote(String clusterId, List<String> founders) {
+    record BootstrapVote(String clusterId, List<String> initialVoters) {
         static final BootstrapVote NONE = new BootstrapVote("", List.of());
 
         boolean isCast() {
-            return !founders.isEmpty();
+            return !initialVoters.isEmpty();
         }
     }
 
     SortedMap<String, String> toMap() {
-        var founders = String.join(",", vote.founders());
+        var voterIds = String.join(",", vote.initialVoters());
         var facts = new TreeMap<String, String>();
         facts.put(RAFT_ID, raftId);
         facts.put(CLUSTER_ID, clusterId);
         facts.put(EXPECT, String.valueOf(expect));
-        facts.put(VOTE, vote.isCast() ? vote.clusterId() + "/" + founders : "");
+        facts.put(VOTE, vote.isCast() ? vote.clusterId() + "/" + voterIds : "");
         return facts;
     }
 
@@ -65,11 +65,11 @@ public record ServerMetadata(String raftId, String clusterId, int expect, Bootst
         return new ServerMetadata(
                 facts.getOrDefault(RAFT_ID, ""),
                 facts.getOrDefault(CLUSTER_ID, ""),
-                number(facts.getOrDefault(EXPECT, "0")),
-                vote(facts.getOrDefault(VOTE, "")));
+                parseIntOrZero(facts.getOrDefault(EXPECT, "0")),
+                parseVote(facts.getOrDefault(VOTE, "")));
     }
 
-    private static int number(String text) {
+    private static int parseIntOrZero(String text) {
         try {
             return Integer.parseInt(text);
         } catch (NumberFormatException e) {
@@ -77,7 +77,7 @@ public record ServerMetadata(String raftId, String clusterId, int expect, Bootst
         }
     }
 
-    private static BootstrapVote vote(String text) {
+    private static BootstrapVote parseVote(String text) {
         int slash = text.indexOf('/');
         return slash < 0
                 ? BootstrapVote.NONE

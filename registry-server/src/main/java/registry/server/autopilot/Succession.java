@@ -16,7 +16,7 @@ import java.util.function.UnaryOperator;
 import registry.common.os.DurableFiles;
 import registry.rpc.membership.Predecessor;
 import registry.rpc.membership.ServerIdentity;
-import registry.rpc.membership.ServerMonitor.Response;
+import registry.rpc.membership.ServerIdentityPoller.Response;
 
 /**
  * Decides whether this server's cluster has been replaced by a recovery with {@code peers.json}.

@@ -53,7 +53,7 @@ record VoterChangePlanner(
         Set<String> voters,
         Set<String> aliveVoters,
         Set<String> leavers,
-        Map<String, Duration> silent,
+        Map<String, Duration> sinceLastContact,
         Set<String> learners,
         Map<String, Duration> ready,
         AutopilotConfig autopilot,
@@ -62,13 +62,13 @@ record VoterChangePlanner(
      * The minimum time without contact before a voter counts as dead. It is longer than an agent
      * restart.
      */
-    private static final Duration LEAST_SILENCE = Duration.ofSeconds(10);
+    private static final Duration MIN_DEAD_VOTER_TIMEOUT = Duration.ofSeconds(10);
 
     /**
      * The minimum number of voters that must remain when a dead voter is removed without a
      * replacement.
      */
-    private static final int LEAST_VOTERS = 3;
+    private static final int MIN_VOTERS = 3;
 
     record Candidate(MembershipView.Peer member, ServerMetadata facts) {}
 
@@ -80,7 +80,9 @@ record VoterChangePlanner(
      * @param belongsToNode tests whether a Raft ID was generated on the node with a given name
      */
     List<MemberChange> next(
-            Collection<Candidate> candidates, String clusterId, BiPredicate<String, String> isOf) {
+            Collection<Candidate> candidates,
+            String clusterId,
+            BiPredicate<String, String> belongsToNode) {
         Set<String> alive = new HashSet<>();
         Set<String> leaving = new HashSet<>();
         for (Candidate candidate : candidates) {
@@ -104,15 +106,15 @@ record VoterChangePlanner(
             }
         }
         for (String voter : voters) {
-            if (leaving.contains(voter) && !voter.equals(self) && canDoWithout(voter)) {
+            if (leaving.contains(voter) && !voter.equals(self) && hasQuorumWithout(voter)) {
                 return List.of(new MemberChange.RemoveVoter(voter));
             }
         }
-        List<String> dead = dead(alive);
+        List<String> dead = deadVoters(alive);
         for (String voter : dead) {
-            if ((voters.size() % 2 == 0 || silence(voter).compareTo(deadServerDelay) >= 0)
-                    && voters.size() > Math.max(LEAST_VOTERS, autopilot.minQuorum())
-                    && canDoWithout(voter)) {
+            if ((voters.size() % 2 == 0 || timeSinceContact(voter).compareTo(deadServerDelay) >= 0)
+                    && voters.size() > Math.max(MIN_VOTERS, autopilot.minQuorum())
+                    && hasQuorumWithout(voter)) {
                 return List.of(new MemberChange.RemoveVoter(voter));
             }
         }
@@ -121,18 +123,18 @@ record VoterChangePlanner(
             if (!alive.contains(raftId)) {
                 continue;
             }
-            boolean votes = voters.contains(raftId);
-            if (!votes && !learners.contains(raftId)) {
+            boolean isVoter = voters.contains(raftId);
+            if (!isVoter && !learners.contains(raftId)) {
                 return List.of(new MemberChange.AddLearner(raftId));
             }
-            if (!votes && !ready.containsKey(raftId)) {
+            if (!isVoter && !ready.containsKey(raftId)) {
                 continue;
             }
-            Optional<String> past = past(candidate, alive, isOf);
-            if (past.isPresent()) {
-                if (!aliveVoters.contains(past.get()) && canDoWithout(past.get())) {
-                    var remove = new MemberChange.RemoveVoter(past.get());
-                    return votes
+            Optional<String> previousId = findPreviousRaftId(candidate, alive, belongsToNode);
+            if (previousId.isPresent()) {
+                if (!aliveVoters.contains(previousId.get()) && hasQuorumWithout(previousId.get())) {
+                    var remove = new MemberChange.RemoveVoter(previousId.get());
+                    return isVoter
                             ? List.of(remove)
                             : List.of(remove, new MemberChange.AddVoter(raftId));
                 }
@@ -141,8 +143,8 @@ record VoterChangePlanner(
                 // that counts toward every quorum.
                 continue;
             }
-            if (!votes && isStable(raftId) && !isAnyMissing()) {
-                return join(raftId, dead);
+            if (!isVoter && isStable(raftId) && !hasRecentlyUnresponsiveVoter()) {
+                return promote(raftId, dead);
             }
         }
         return List.of();
@@ -153,9 +155,9 @@ record VoterChangePlanner(
      * promotion comes first, so that the cluster is no more dependent on the dead voter in between
      * than it was before.
      */
-    private List<MemberChange> join(String newcomer, List<String> dead) {
+    private List<MemberChange> promote(String learner, List<String> dead) {
         List<MemberChange> changes = new ArrayList<>();
-        changes.add(new MemberChange.AddVoter(newcomer));
+        changes.add(new MemberChange.AddVoter(learner));
         if (!dead.isEmpty() && voters.size() >= autopilot.minQuorum()) {
             changes.add(new MemberChange.RemoveVoter(dead.getFirst()));
         }
@@ -173,53 +175,54 @@ record VoterChangePlanner(
      * wait in that case, because adding a voter next to a dead one enlarges the quorum, and the
      * next failure could cause an outage.
      */
-    private boolean isAnyMissing() {
+    private boolean hasRecentlyUnresponsiveVoter() {
         return autopilot.cleanupDeadServers()
-                && silentVoters().anyMatch(voter -> !isSilentForLong(voter));
+                && unresponsiveVoters().anyMatch(voter -> !hasTimedOut(voter));
     }
 
     /**
      * Returns the dead voters, starting with the one that has been unresponsive longest. The list
      * is empty if {@code cleanup_dead_servers} is disabled.
      */
-    private List<String> dead(Set<String> alive) {
-        return silentVoters()
+    private List<String> deadVoters(Set<String> alive) {
+        return unresponsiveVoters()
                 .filter(voter -> autopilot.cleanupDeadServers())
-                .filter(voter -> !alive.contains(voter) && isSilentForLong(voter))
-                .sorted(Comparator.comparing(this::silence).reversed())
+                .filter(voter -> !alive.contains(voter) && hasTimedOut(voter))
+                .sorted(Comparator.comparing(this::timeSinceContact).reversed())
                 .toList();
     }
 
-    private Stream<String> silentVoters() {
+    private Stream<String> unresponsiveVoters() {
         return voters.stream().filter(voter -> !voter.equals(self) && !aliveVoters.contains(voter));
     }
 
-    private Duration silence(String voter) {
-        return silent.getOrDefault(voter, Duration.ZERO);
+    private Duration timeSinceContact(String voter) {
+        return sinceLastContact.getOrDefault(voter, Duration.ZERO);
     }
 
-    private boolean isSilentForLong(String voter) {
-        Duration silence = silence(voter);
-        return silence.compareTo(LEAST_SILENCE) >= 0
-                && silence.compareTo(autopilot.serverStabilizationTime()) >= 0;
+    private boolean hasTimedOut(String voter) {
+        Duration elapsed = timeSinceContact(voter);
+        return elapsed.compareTo(MIN_DEAD_VOTER_TIMEOUT) >= 0
+                && elapsed.compareTo(autopilot.serverStabilizationTime()) >= 0;
     }
 
     /**
      * Returns the voter that represented the same node before its disk was wiped, if there is one.
      */
-    private Optional<String> past(
-            Candidate present, Set<String> alive, BiPredicate<String, String> isOf) {
+    private Optional<String> findPreviousRaftId(
+            Candidate candidate, Set<String> alive, BiPredicate<String, String> belongsToNode) {
         return voters.stream()
-                .filter(voter -> isOf.test(voter, present.member().name()))
+                .filter(voter -> belongsToNode.test(voter, candidate.member().name()))
                 .filter(voter -> !alive.contains(voter))
                 .findFirst();
     }
 
     /** Returns whether the responsive voters would still form a quorum after a voter is removed. */
-    boolean canDoWithout(String voter) {
+    boolean hasQuorumWithout(String voter) {
         Set<String> remaining = new HashSet<>(voters);
         remaining.remove(voter);
-        long heard = remaining.size() - silentVoters().filter(remaining::contains).count();
-        return heard > remaining.size() / 2;
+        long responsiveCount =
+                remaining.size() - unresponsiveVoters().filter(remaining::contains).count();
+        return responsiveCount > remaining.size() / 2;
     }
 }

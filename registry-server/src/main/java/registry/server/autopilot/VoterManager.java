@@ -35,28 +35,28 @@ import registry.server.state.FeatureLevels;
  * leader's disk is stalled or its RPC port is unreachable.
  */
 final class VoterManager {
-    private static final long LEAVE_SECONDS = 5;
+    private static final long WAIT_TIMEOUT_SECONDS = 5;
 
     /**
      * The metadata key that lists the Raft IDs of the voters to which a server has no connection.
      */
-    static final String UNREACHED = "unreached";
+    static final String UNREACHABLE_VOTERS_KEY = "unreached";
 
     /**
      * The time without an incoming connection from any voter after which the leader transfers
      * leadership.
      */
-    private static final long UNREACHED_SECONDS = 10;
+    private static final long UNREACHABLE_TIMEOUT_SECONDS = 10;
 
     /**
      * The minimum interval between leadership transfers due to unreachability, because a transfer
      * may not fix the problem.
      */
-    private static final long AGAIN_SECONDS = 300;
+    private static final long TRANSFER_COOLDOWN_SECONDS = 300;
 
     private static final Logger log = LoggerFactory.getLogger(VoterManager.class);
 
-    private final RaftStorage disk;
+    private final RaftStorage storage;
     private final ServerDirectory directory;
     private final Duration deadServerDelay;
     private final IntSupplier requiredFeatureLevel;
@@ -79,18 +79,18 @@ final class VoterManager {
      * The earliest {@link System#nanoTime} for a leadership transfer due to unreachability. Used
      * only by the {@code cluster} thread.
      */
-    private long handOverAt = System.nanoTime();
+    private long earliestTransferNanos = System.nanoTime();
 
     /** The last log index at the previous call of {@link #transferIfDiskStalled}. */
     private long previousLastIndex = Long.MAX_VALUE;
 
     VoterManager(
-            RaftStorage disk,
+            RaftStorage storage,
             ServerDirectory directory,
             ServerConfig config,
             IntSupplier requiredFeatureLevel) {
         this.requiredFeatureLevel = requiredFeatureLevel;
-        this.disk = disk;
+        this.storage = storage;
         this.directory = directory;
         this.deadServerDelay = config.options().deadServerDelay();
         this.autopilot = config.options().autopilot();
@@ -104,15 +104,16 @@ final class VoterManager {
      * Resets the leader state while this server is a follower. If it becomes the leader again, the
      * stabilization time of each learner starts over.
      */
-    void follow() {
-        keepFor(UNREACHED_SECONDS);
+    void resetLeaderState() {
+        postponeTransfer(UNREACHABLE_TIMEOUT_SECONDS);
         readySince.clear();
         previousLastIndex = Long.MAX_VALUE;
     }
 
-    private void keepFor(long seconds) {
-        long then = System.nanoTime() + TimeUnit.SECONDS.toNanos(seconds);
-        handOverAt = then - handOverAt > 0 ? then : handOverAt;
+    private void postponeTransfer(long seconds) {
+        long deadlineNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(seconds);
+        earliestTransferNanos =
+                deadlineNanos - earliestTransferNanos > 0 ? deadlineNanos : earliestTransferNanos;
     }
 
     /**
@@ -120,24 +121,25 @@ final class VoterManager {
      * firewall. Other servers cannot forward writes in that case. The new leader must be able to
      * reach a quorum without this server.
      */
-    private void handOverIfUnreached(JraftNode leading) {
-        if (!leading.members().votersWithIncomingConnection().isEmpty()) {
-            keepFor(UNREACHED_SECONDS);
-        } else if (System.nanoTime() - handOverAt > 0
-                && transferToSome(leading, other -> reachesQuorum(other, ids(leading, true)))) {
+    private void transferIfUnreachable(JraftNode node) {
+        if (!node.members().votersWithIncomingConnection().isEmpty()) {
+            postponeTransfer(UNREACHABLE_TIMEOUT_SECONDS);
+        } else if (System.nanoTime() - earliestTransferNanos > 0
+                && transferToAny(node, other -> reachesQuorum(other, ids(node, true)))) {
             log.warn(
                     "transferring leadership because no voter can connect to this server's RPC port");
-            keepFor(AGAIN_SECONDS);
+            postponeTransfer(TRANSFER_COOLDOWN_SECONDS);
         }
     }
 
     private boolean reachesQuorum(String other, Set<String> voters) {
         MembershipView.Peer member = directory.member(other);
-        String unreached = member == null ? "" : member.facts().getOrDefault(UNREACHED, "");
-        var reached = new HashSet<>(voters);
-        reached.remove(disk.raftId());
-        reached.removeAll(List.of(unreached.split(",")));
-        return reached.size() > voters.size() / 2;
+        String unreachable =
+                member == null ? "" : member.facts().getOrDefault(UNREACHABLE_VOTERS_KEY, "");
+        var reachable = new HashSet<>(voters);
+        reachable.remove(storage.raftId());
+        reachable.removeAll(List.of(unreachable.split(",")));
+        return reachable.size() > voters.size() / 2;
     }
 
     /**
@@ -149,19 +151,19 @@ final class VoterManager {
      *
      * @return whether a transfer has started
      */
-    private boolean transferIfDiskStalled(JraftNode leading) {
+    private boolean transferIfDiskStalled(JraftNode node) {
         long index = previousLastIndex;
-        previousLastIndex = leading.members().lastAppendedIndex();
-        if (!disk.isStalled()) {
+        previousLastIndex = node.members().lastAppendedIndex();
+        if (!storage.isStalled()) {
             return false;
         }
-        Set<String> healthy = new HashSet<>(leading.members().aliveVoters());
+        Set<String> healthy = new HashSet<>(node.members().aliveVoters());
         healthy.removeIf(voter ->
-                voter.equals(disk.raftId())
+                voter.equals(storage.raftId())
                         || reportsStalledDisk(voter)
-                        || !leading.members().hasAcknowledged(voter, index));
-        if (healthy.size() <= ids(leading, true).size() / 2
-                || !transferToSome(leading, healthy::contains)) {
+                        || !node.members().hasAcknowledged(voter, index));
+        if (healthy.size() <= ids(node, true).size() / 2
+                || !transferToAny(node, healthy::contains)) {
             return false;
         }
         log.warn("transferring leadership because the disk is stalled");
@@ -174,16 +176,16 @@ final class VoterManager {
     }
 
     /** Makes the next membership changes. Returns true if there were any, as more may follow. */
-    boolean change(JraftNode leading) {
-        if (transferIfDiskStalled(leading)) {
+    boolean reconcile(JraftNode node) {
+        if (transferIfDiskStalled(node)) {
             return false;
         }
-        handOverIfUnreached(leading);
+        transferIfUnreachable(node);
         if (!membershipLock.tryLock()) {
             return false;
         }
         try {
-            return changeMembers(leading);
+            return changeMembers(node);
         } finally {
             membershipLock.unlock();
         }
@@ -199,31 +201,31 @@ final class VoterManager {
         }
     }
 
-    private boolean changeMembers(JraftNode leading) {
+    private boolean changeMembers(JraftNode node) {
         long now = System.nanoTime();
         // A learner that fails in gossip is removed from the configuration, so the remaining
         // learners have been alive since they caught up.
-        readySince.keySet().retainAll(ids(leading, false));
+        readySince.keySet().retainAll(ids(node, false));
         Map<String, Duration> readyFor = new HashMap<>();
-        for (String learner : leading.members().readyLearners()) {
+        for (String learner : node.members().readyLearners()) {
             long since = readySince.computeIfAbsent(learner, id -> now);
             readyFor.put(learner, Duration.ofNanos(now - since));
         }
-        VoterChangePlanner group = group(leading, readyFor);
+        VoterChangePlanner planner = newPlanner(node, readyFor);
         List<MemberChange> changes =
-                group.next(
-                        candidates(leading, group), disk.clusterId(), RaftStorage::belongsToNode);
+                planner.next(
+                        candidates(node, planner), storage.clusterId(), RaftStorage::belongsToNode);
         for (MemberChange change : changes) {
             log.debug("changing Raft configuration: change={}", change);
             if (change instanceof MemberChange.AddVoter promoted) {
-                leading.members().change(new MemberChange.RemoveLearner(promoted.raftId()));
+                node.members().change(new MemberChange.RemoveLearner(promoted.raftId()));
             }
-            leading.members().change(change);
+            node.members().change(change);
             log.info(
                     "Raft configuration changed: change={} node={} last_contact={}",
                     change,
-                    directory.named(change.raftId()).node(),
-                    group.silent().getOrDefault(change.raftId(), Duration.ZERO));
+                    directory.resolve(change.raftId()).node(),
+                    planner.sinceLastContact().getOrDefault(change.raftId(), Duration.ZERO));
         }
         return !changes.isEmpty();
     }
@@ -233,17 +235,17 @@ final class VoterManager {
      * and non-voters whose feature level is too low.
      */
     private List<VoterChangePlanner.Candidate> candidates(
-            JraftNode leading, VoterChangePlanner group) {
+            JraftNode node, VoterChangePlanner planner) {
         int required = requiredFeatureLevel.getAsInt();
         return directory.candidates().stream()
                 .filter(candidate -> {
                     String raftId = candidate.facts().raftId();
-                    if (group.voters().contains(raftId)) {
+                    if (planner.voters().contains(raftId)) {
                         return true;
                     }
-                    OptionalInt level = leading.members().featureLevel(raftId);
+                    OptionalInt level = node.members().featureLevel(raftId);
                     // Keep a learner whose level is unknown because it is reconnecting.
-                    return group.learners().contains(raftId)
+                    return planner.learners().contains(raftId)
                             ? level.orElse(required) >= required
                             : directory.isVerified(raftId)
                                     && level.orElse(FeatureLevels.BASE) >= required;
@@ -251,69 +253,69 @@ final class VoterManager {
                 .toList();
     }
 
-    void remove(JraftNode leading, String raftId) {
-        if (!group(leading, Map.of()).canDoWithout(raftId)) {
+    void remove(JraftNode node, String raftId) {
+        if (!newPlanner(node, Map.of()).hasQuorumWithout(raftId)) {
             throw ApiException.refused(
                     "cannot remove the server: the remaining responsive voters would not form a quorum");
         }
-        leading.members().change(new MemberChange.RemoveVoter(raftId));
+        node.members().change(new MemberChange.RemoveVoter(raftId));
     }
 
-    private VoterChangePlanner group(JraftNode leading, Map<String, Duration> ready) {
+    private VoterChangePlanner newPlanner(JraftNode node, Map<String, Duration> ready) {
         return new VoterChangePlanner(
-                disk.raftId(),
-                ids(leading, true),
-                leading.members().aliveVoters(),
-                leading.members().leaving(),
-                leading.members().timeSinceLastContact(),
-                ids(leading, false),
+                storage.raftId(),
+                ids(node, true),
+                node.members().aliveVoters(),
+                node.members().leaving(),
+                node.members().timeSinceLastContact(),
+                ids(node, false),
                 ready,
                 autopilot,
                 deadServerDelay);
     }
 
-    static Set<String> ids(JraftNode of, boolean voters) {
-        return of.members().peers().stream()
+    static Set<String> ids(JraftNode node, boolean voters) {
+        return node.members().peers().stream()
                 .filter(peer -> peer.voter() == voters)
                 .map(Peer::id)
                 .collect(Collectors.toSet());
     }
 
     /** Transfers leadership as described in {@link Consensus#transferLeadership}. */
-    void transfer(JraftNode leading, String id) {
-        if (id.equals(directory.named(disk.raftId()).id()) || id.equals(disk.raftId())) {
+    void transfer(JraftNode node, String id) {
+        if (id.equals(directory.resolve(storage.raftId()).id()) || id.equals(storage.raftId())) {
             throw ApiException.refused("server \"%s\" is already the leader", id);
         }
-        String to = "";
-        for (Peer peer : leading.members().peers()) {
-            if (peer.voter() && (peer.id().equals(id) || directory.named(peer).id().equals(id))) {
-                to = peer.id();
+        String targetRaftId = "";
+        for (Peer peer : node.members().peers()) {
+            if (peer.voter() && (peer.id().equals(id) || directory.resolve(peer).id().equals(id))) {
+                targetRaftId = peer.id();
             }
         }
-        if (to.isEmpty() && !id.isEmpty()) {
+        if (targetRaftId.isEmpty() && !id.isEmpty()) {
             throw ApiException.refused("no voter has the ID \"%s\"", id);
         }
-        if (leading.members().aliveVoters().size() < 2) {
+        if (node.members().aliveVoters().size() < 2) {
             throw ApiException.refused("cannot transfer leadership: no other voter is responding");
         }
-        leading.transferLeadership(to);
-        await(() -> anotherLeads(leading));
-        if (!anotherLeads(leading)) {
+        node.transferLeadership(targetRaftId);
+        await(() -> isOtherServerLeader(node));
+        if (!isOtherServerLeader(node)) {
             throw ApiException.refused("timed out waiting for the leadership transfer to complete");
         }
     }
 
-    void handOver(JraftNode leading) {
-        if (ids(leading, true).size() < 2) {
+    void relinquishLeadership(JraftNode node) {
+        if (ids(node, true).size() < 2) {
             return;
         }
         await(() -> {
-            if (leading.isLeader()) {
+            if (node.isLeader()) {
                 // JRaft rejects the transfer during a membership change, so keep retrying until
                 // the timeout.
-                transferToSome(leading, _ -> true);
+                transferToAny(node, _ -> true);
             }
-            return anotherLeads(leading);
+            return isOtherServerLeader(node);
         });
     }
 
@@ -322,45 +324,45 @@ final class VoterManager {
      * enough: during a transfer it returns false while this server still reports itself as the
      * leader.
      */
-    private boolean anotherLeads(JraftNode here) {
-        String leader = here.members().leaderId();
-        return !here.isLeader() && !leader.isEmpty() && !leader.equals(disk.raftId());
+    private boolean isOtherServerLeader(JraftNode node) {
+        String leader = node.members().leaderId();
+        return !node.isLeader() && !leader.isEmpty() && !leader.equals(storage.raftId());
     }
 
     /**
      * Starts a leadership transfer to a responsive, healthy voter that matches the predicate.
      * Returns false if no transfer could be started.
      */
-    private boolean transferToSome(JraftNode leading, Predicate<String> fit) {
-        Set<String> others = new TreeSet<>(leading.members().aliveVoters());
-        others.remove(disk.raftId());
+    private boolean transferToAny(JraftNode node, Predicate<String> isEligible) {
+        Set<String> others = new TreeSet<>(node.members().aliveVoters());
+        others.remove(storage.raftId());
         others.removeIf(other -> {
             MembershipView.Peer member = directory.member(other);
             return (member != null && member.state() != State.ALIVE)
                     || reportsStalledDisk(other)
-                    || !fit.test(other);
+                    || !isEligible.test(other);
         });
         for (String other : others) {
             try {
-                leading.transferLeadership(other);
+                node.transferLeadership(other);
                 return true;
-            } catch (ApiException refused) {
+            } catch (ApiException rejected) {
                 // Try the next voter.
             }
         }
         return false;
     }
 
-    void awaitRelease(JraftNode leaving) {
-        leaving.members().announceLeave();
+    void awaitRemoval(JraftNode node) {
+        node.members().announceLeave();
         await(() -> {
-            Set<String> voters = ids(leaving, true);
-            return !voters.contains(disk.raftId()) || voters.size() == 1;
+            Set<String> voters = ids(node, true);
+            return !voters.contains(storage.raftId()) || voters.size() == 1;
         });
     }
 
     private static void await(BooleanSupplier done) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(LEAVE_SECONDS);
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(WAIT_TIMEOUT_SECONDS);
         while (!done.getAsBoolean()
                 && System.nanoTime() - deadline < 0
                 && !Thread.currentThread().isInterrupted()) {

@@ -22,10 +22,10 @@ import registry.rpc.acl.Resource;
 import registry.rpc.membership.MembershipView;
 import registry.server.autopilot.AutopilotHealth;
 import registry.server.autopilot.AutopilotHealth.ServerHealth;
+import registry.server.autopilot.AutopilotHealthMonitor;
 import registry.server.autopilot.AutopilotTable;
 import registry.server.autopilot.RaftConfiguration;
 import registry.server.autopilot.RaftConfiguration.RaftServer;
-import registry.server.autopilot.ServerHealthMonitor;
 import registry.server.catalog.CatalogTable;
 import registry.server.health.UiEndpoint;
 import registry.server.raft.Consensus;
@@ -41,7 +41,7 @@ public record OperatorEndpoint(
         Proposer proposer,
         Consensus consensus,
         MembershipView members,
-        ServerHealthMonitor autopilot,
+        AutopilotHealthMonitor autopilot,
         String datacenter) {
     private static final String AUTOPILOT = "/v1/operator/autopilot/";
     private static final String RAFT = "/v1/operator/raft/";
@@ -68,14 +68,17 @@ public record OperatorEndpoint(
                     ServerRoute.leaderQuery(
                             "GET", AUTOPILOT + "configuration", OperatorEndpoint::configuration),
                     ServerRoute.write(
-                            "PUT", AUTOPILOT + "configuration", OperatorEndpoint::set, "cas"),
+                            "PUT",
+                            AUTOPILOT + "configuration",
+                            OperatorEndpoint::setConfiguration,
+                            "cas"),
                     ServerRoute.leaderQuery("GET", AUTOPILOT + "state", OperatorEndpoint::state),
                     ServerRoute.leaderQuery("GET", "/v1/operator/usage", OperatorEndpoint::usage));
 
-    private static final String PROTOCOL = "3";
-    private static final int UNHEALTHY = 429;
+    private static final String RAFT_PROTOCOL_VERSION = "3";
+    private static final int UNHEALTHY_STATUS = 429;
 
-    private void require(Authorizer caller, AccessLevel access) {
+    private void requireAccessOnLeader(Authorizer caller, AccessLevel access) {
         caller.require(new Permission(Resource.OPERATOR, access, ""));
         if (!consensus.isReadyLeader()) {
             throw ApiException.noLeader();
@@ -83,13 +86,18 @@ public record OperatorEndpoint(
     }
 
     ApiResponse servers(State state, Authorizer caller, ServerRequest request) {
-        require(caller, AccessLevel.READ);
+        requireAccessOnLeader(caller, AccessLevel.READ);
         List<RaftServer> servers = new ArrayList<>();
         for (Consensus.Peer peer : consensus.peers()) {
             String node = peer.node().isEmpty() ? "(unknown)" : peer.node();
             var server =
                     new RaftServer(
-                            peer.id(), node, peer.address(), peer.leader(), PROTOCOL, peer.voter());
+                            peer.id(),
+                            node,
+                            peer.address(),
+                            peer.leader(),
+                            RAFT_PROTOCOL_VERSION,
+                            peer.voter());
             servers.add(server);
         }
         return ApiResponse.json(request, new RaftConfiguration(servers, 0));
@@ -114,24 +122,25 @@ public record OperatorEndpoint(
         if (byId && !address.isEmpty()) {
             throw ApiException.badRequest("Bad request: Must specify only one of ?id or ?address");
         }
-        require(caller, AccessLevel.WRITE);
-        List<Consensus.FollowerProgress> named =
+        requireAccessOnLeader(caller, AccessLevel.WRITE);
+        List<Consensus.FollowerProgress> matches =
                 consensus.progress().stream()
-                        .filter(each ->
+                        .filter(follower ->
                                 byId
-                                        ? each.peer().id().equals(id) || each.raftId().equals(id)
-                                        : each.peer().address().equals(address))
+                                        ? follower.peer().id().equals(id)
+                                                || follower.raftId().equals(id)
+                                        : follower.peer().address().equals(address))
                         .toList();
-        if (named.isEmpty()) {
+        if (matches.isEmpty()) {
             throw ApiException.refused(
                     "%s \"%s\" was not found in the Raft configuration",
                     byId ? "id" : "address", byId ? id : address);
         }
         Consensus.FollowerProgress peer =
-                named.stream()
-                        .filter(each -> !each.responsive())
+                matches.stream()
+                        .filter(follower -> !follower.responsive())
                         .findFirst()
-                        .orElse(named.getFirst());
+                        .orElse(matches.getFirst());
         if (peer.responsive() && isAlive(peer)) {
             throw ApiException.refused(
                     "server \"%s\" is alive and would be added again; run \"registry "
@@ -148,7 +157,7 @@ public record OperatorEndpoint(
     }
 
     ApiResponse transfer(State state, Authorizer caller, ServerRequest request) {
-        require(caller, AccessLevel.WRITE);
+        requireAccessOnLeader(caller, AccessLevel.WRITE);
         consensus.transferLeadership(request.first("id"));
         return ApiResponse.json(request, Map.of("Success", true));
     }
@@ -158,13 +167,15 @@ public record OperatorEndpoint(
      * endpoint after version 1.9.
      */
     ApiResponse usage(State state, Authorizer caller, ServerRequest request) {
-        require(caller, AccessLevel.READ);
+        requireAccessOnLeader(caller, AccessLevel.READ);
         ObjectNode counts = Json.mapper().valueToTree(UiEndpoint.count(state));
         counts.remove("KvEntries");
         counts.putObject("ConnectServiceInstances");
         // The built-in consul service is not billable.
-        int own = CatalogTable.instancesOf(state, "consul").size();
-        counts.put("BillableServiceInstances", counts.path("ServiceInstances").asInt() - own);
+        int consulInstances = CatalogTable.instancesOf(state, "consul").size();
+        counts.put(
+                "BillableServiceInstances",
+                counts.path("ServiceInstances").asInt() - consulInstances);
         return ApiResponse.json(
                 request,
                 Map.of(
@@ -179,21 +190,22 @@ public record OperatorEndpoint(
     }
 
     ApiResponse configuration(State state, Authorizer caller, ServerRequest request) {
-        require(caller, AccessLevel.READ);
+        requireAccessOnLeader(caller, AccessLevel.READ);
         return ApiResponse.json(request, autopilot.config());
     }
 
-    ApiResponse set(State state, Authorizer caller, ServerRequest request) {
-        AutopilotConfig config = RequestBodyDecoder.read(request.body(), OperatorEndpoint::config);
+    ApiResponse setConfiguration(State state, Authorizer caller, ServerRequest request) {
+        AutopilotConfig config =
+                RequestBodyDecoder.read(request.body(), OperatorEndpoint::parseConfig);
         boolean conditional = request.has("cas");
-        long cas = conditional ? cas(request.first("cas")) : 0;
+        long cas = conditional ? parseCas(request.first("cas")) : 0;
         caller.require(Permission.write(Resource.OPERATOR, ""));
         AutopilotTable.Verb verb = conditional ? AutopilotTable.Verb.CAS : AutopilotTable.Verb.SET;
         return ApiResponse.json(
                 request, proposer.propose(new AutopilotTable.Write(config, verb, cas)));
     }
 
-    private static long cas(String text) {
+    private static long parseCas(String text) {
         try {
             return Long.parseUnsignedLong(text);
         } catch (NumberFormatException e) {
@@ -201,7 +213,7 @@ public record OperatorEndpoint(
         }
     }
 
-    private static AutopilotConfig config(RequestBodyDecoder body) {
+    private static AutopilotConfig parseConfig(RequestBodyDecoder body) {
         AutopilotConfig config = body.record(AutopilotConfig.class);
         if (config.lastContactThreshold().isNegative()
                 || config.serverStabilizationTime().isNegative()) {
@@ -213,29 +225,30 @@ public record OperatorEndpoint(
     }
 
     ApiResponse health(State state, Authorizer caller, ServerRequest request) {
-        require(caller, AccessLevel.READ);
+        requireAccessOnLeader(caller, AccessLevel.READ);
         AutopilotHealth health = autopilot.health();
-        ObjectNode shown = Json.mapper().valueToTree(health);
-        for (JsonNode each : shown.path("Servers")) {
-            var server = (ObjectNode) each;
+        ObjectNode response = Json.mapper().valueToTree(health);
+        for (JsonNode element : response.path("Servers")) {
+            var server = (ObjectNode) element;
             Instant since = Instant.parse(server.path("StableSince").textValue());
             server.put("StableSince", since.truncatedTo(ChronoUnit.SECONDS).toString());
             server.set("SerfStatus", server.remove("Status"));
             server.remove("Meta");
         }
-        return ApiResponse.json(request, shown).withStatus(health.healthy() ? 200 : UNHEALTHY);
+        return ApiResponse.json(request, response)
+                .withStatus(health.healthy() ? 200 : UNHEALTHY_STATUS);
     }
 
     ApiResponse state(State state, Authorizer caller, ServerRequest request) {
-        require(caller, AccessLevel.READ);
+        requireAccessOnLeader(caller, AccessLevel.READ);
         AutopilotHealth health = autopilot.health();
-        ObjectNode shown = Json.mapper().createObjectNode();
-        shown.put("Healthy", health.healthy());
-        shown.put("FailureTolerance", health.failureTolerance());
-        shown.put("OptimisticFailureTolerance", health.failureTolerance());
-        shown.put("Leader", "");
-        ObjectNode rows = shown.putObject("Servers");
-        ArrayNode voters = shown.putArray("Voters");
+        ObjectNode response = Json.mapper().createObjectNode();
+        response.put("Healthy", health.healthy());
+        response.put("FailureTolerance", health.failureTolerance());
+        response.put("OptimisticFailureTolerance", health.failureTolerance());
+        response.put("Leader", "");
+        ObjectNode rows = response.putObject("Servers");
+        ArrayNode voters = response.putArray("Voters");
         for (ServerHealth server : health.servers()) {
             ObjectNode row = Json.mapper().valueToTree(server);
             row.remove(List.of("Leader", "Voter"));
@@ -245,12 +258,12 @@ public record OperatorEndpoint(
             row.put("ReadReplica", false);
             rows.set(server.id(), row);
             if (server.leader()) {
-                shown.put("Leader", server.id());
+                response.put("Leader", server.id());
             }
             if (server.voter()) {
                 voters.add(server.id());
             }
         }
-        return ApiResponse.json(request, shown);
+        return ApiResponse.json(request, response);
     }
 }

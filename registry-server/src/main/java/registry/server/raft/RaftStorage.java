@@ -95,7 +95,7 @@ public final class RaftStorage {
     }
 
     private void backUpRow(String key, String value) {
-        store.copies().keep(NodeStore.META, key.getBytes(UTF_8), value.getBytes(UTF_8));
+        store.backups().put(NodeStore.META, key.getBytes(UTF_8), value.getBytes(UTF_8));
     }
 
     private static Optional<String> findBackup(List<RowBackups.Row> backups, String key) {
@@ -234,7 +234,7 @@ public final class RaftStorage {
         store.put(NodeStore.META, ADDRESSES.getBytes(UTF_8), addresses.getBytes(UTF_8), true);
         backUpRow(ADDRESSES, addresses);
         backUpRow(CLUSTER_ID, clusterId);
-        store.copies().sync();
+        store.backups().sync();
     }
 
     /**

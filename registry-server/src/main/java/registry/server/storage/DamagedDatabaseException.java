@@ -9,11 +9,11 @@ import java.io.IOException;
 public final class DamagedDatabaseException extends IOException {
     private static final long serialVersionUID = 1L;
 
-    public DamagedDatabaseException(String what) {
-        super(what);
+    public DamagedDatabaseException(String message) {
+        super(message);
     }
 
-    public DamagedDatabaseException(String what, Throwable cause) {
-        super(what, cause);
+    public DamagedDatabaseException(String message, Throwable cause) {
+        super(message, cause);
     }
 }

@@ -74,22 +74,25 @@ public final class DataDirectory implements AutoCloseable {
      *
      * @return the directory that contains the old files
      */
-    public Path replaceDatabase(Path by) throws IOException {
-        Files.move(by, path.resolve(REPLACEMENT), StandardCopyOption.ATOMIC_MOVE);
+    public Path replaceDatabase(Path source) throws IOException {
+        Files.move(source, path.resolve(REPLACEMENT), StandardCopyOption.ATOMIC_MOVE);
         String time =
                 DateTimeFormatter.ofPattern("yyyyMMdd-HHmmss")
                         .format(LocalDateTime.now(ZoneOffset.UTC));
-        Path aside = path.resolve("damaged-" + time);
-        PrivateFiles.createDirectory(aside);
+        Path archiveDir = path.resolve("damaged-" + time);
+        PrivateFiles.createDirectory(archiveDir);
         for (String name : List.of("snapshots", "db")) {
             if (Files.exists(path.resolve(name))) {
-                Files.move(path.resolve(name), aside.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+                Files.move(
+                        path.resolve(name),
+                        archiveDir.resolve(name),
+                        StandardCopyOption.ATOMIC_MOVE);
             }
         }
-        DurableFiles.syncDirectory(aside);
+        DurableFiles.syncDirectory(archiveDir);
         DurableFiles.syncDirectory(path);
         finishReplacement(path);
-        return aside;
+        return archiveDir;
     }
 
     private static void finishReplacement(Path dataDir) throws IOException {

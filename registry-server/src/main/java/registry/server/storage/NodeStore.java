@@ -89,16 +89,16 @@ public class NodeStore implements AutoCloseable {
     private final Map<String, ColumnFamilyHandle> families = new TreeMap<>();
     private final RocksDB db;
     private final WalSyncMarker syncedSequence;
-    private final RowBackups copies;
+    private final RowBackups backups;
 
     /**
      * The lock that prevents use of the database after it is closed. Operations hold the read lock,
      * and {@link #close} takes the write lock.
      */
-    private final ReentrantReadWriteLock life = new ReentrantReadWriteLock();
+    private final ReentrantReadWriteLock closeLock = new ReentrantReadWriteLock();
 
     /** The lock that lets concurrent callers of {@link #syncTo} share one fsync. */
-    private final ReentrantLock syncing = new ReentrantLock();
+    private final ReentrantLock syncLock = new ReentrantLock();
 
     /** The {@link System#nanoTime} at which each running write started. */
     private final Map<Thread, Long> runningWrites = new ConcurrentHashMap<>();
@@ -115,15 +115,15 @@ public class NodeStore implements AutoCloseable {
         Path database = directory.database();
         List<ColumnFamilyDescriptor> descriptors = new ArrayList<>();
         for (String name : FAMILIES) {
-            ColumnFamilyOptions how = name.equals(LOG) ? logOptions : smallOptions;
-            descriptors.add(new ColumnFamilyDescriptor(utf8(name), how));
+            ColumnFamilyOptions familyOptions = name.equals(LOG) ? logOptions : smallOptions;
+            descriptors.add(new ColumnFamilyDescriptor(utf8(name), familyOptions));
         }
         List<ColumnFamilyHandle> handles = new ArrayList<>();
         @Nullable RocksDB opened = null;
         try {
             // An empty database may lack column families if power was lost while it was being
             // created.
-            if (isWritten(database)) {
+            if (syncWalAndCheckForData(database)) {
                 requireFamilies(database);
             }
             opened = RocksDB.open(options, database.toString(), descriptors, handles);
@@ -141,13 +141,15 @@ public class NodeStore implements AutoCloseable {
                 opened.close();
             }
             closeOptions();
-            throw e instanceof RocksDBException why ? reason(database, why) : (IOException) e;
+            throw e instanceof RocksDBException cause
+                    ? toOpenException(database, cause)
+                    : (IOException) e;
         }
         db = opened;
         for (int i = 0; i < handles.size(); i++) {
             families.put(FAMILIES.get(i), handles.get(i));
         }
-        copies = new RowBackups(directory.path());
+        backups = new RowBackups(directory.path());
     }
 
     /**
@@ -155,7 +157,7 @@ public class NodeStore implements AutoCloseable {
      * crash, the end of the WAL may exist only in the page cache, and later synced writes go to a
      * different file.
      */
-    private static boolean isWritten(Path database) throws IOException {
+    private static boolean syncWalAndCheckForData(Path database) throws IOException {
         Path current = database.resolve("CURRENT");
         boolean written = false;
         try (var files = Files.newDirectoryStream(database, "*.{log,sst}")) {
@@ -196,14 +198,14 @@ public class NodeStore implements AutoCloseable {
     }
 
     /** Distinguishes damage from temporary errors, such as a full disk or a missing permission. */
-    private static IOException reason(Path database, RocksDBException e) {
-        String why =
+    private static IOException toOpenException(Path database, RocksDBException e) {
+        String message =
                 "failed to open the database in \"%s\": %s".formatted(database, e.getMessage());
         Status status = e.getStatus();
         boolean damaged =
                 status != null && status.getCode() == Status.Code.Corruption
                         || String.valueOf(e.getMessage()).contains("No such file");
-        return damaged ? new DamagedDatabaseException(why, e) : new IOException(why, e);
+        return damaged ? new DamagedDatabaseException(message, e) : new IOException(message, e);
     }
 
     /**
@@ -238,10 +240,10 @@ public class NodeStore implements AutoCloseable {
     }
 
     private static DBOptions databaseOptions() {
-        var verified = new Properties();
+        var properties = new Properties();
         // This option detects a truncated manifest. The Java API has no setter for it.
-        verified.setProperty("track_and_verify_wals_in_manifest", "true");
-        return DBOptions.getDBOptionsFromProps(verified)
+        properties.setProperty("track_and_verify_wals_in_manifest", "true");
+        return DBOptions.getDBOptionsFromProps(properties)
                 .setCreateIfMissing(true)
                 .setCreateMissingColumnFamilies(true)
                 .setMaxTotalWalSize(MAX_WAL_BYTES)
@@ -267,8 +269,8 @@ public class NodeStore implements AutoCloseable {
      * Returns the backups of important rows, which survive damage to the database. Code that writes
      * such a row must also write its backup.
      */
-    public RowBackups copies() {
-        return copies;
+    public RowBackups backups() {
+        return backups;
     }
 
     /** Returns the handle of a column family. The caller must not close it. */
@@ -303,25 +305,25 @@ public class NodeStore implements AutoCloseable {
 
     /** Writes a batch to RocksDB. All writes go through this method. */
     void commit(WriteBatch batch, boolean sync) throws RocksDBException {
-        enter();
+        lockIfOpen();
         try {
             long before = db.getLatestSequenceNumber();
-            WriteOptions how = sync ? synced : unsynced;
-            DiskIo.run(() -> db.write(how, batch));
+            WriteOptions writeOptions = sync ? synced : unsynced;
+            DiskIo.run(() -> db.write(writeOptions, batch));
             if (sync) {
-                DiskIo.run(() -> syncedSequence.reached(before + batch.count()));
+                DiskIo.run(() -> syncedSequence.advanceTo(before + batch.count()));
             }
         } catch (IOException e) {
             throw new RocksDBException(e.toString());
         } finally {
-            life.readLock().unlock();
+            closeLock.readLock().unlock();
         }
     }
 
-    private void enter() {
-        life.readLock().lock();
+    private void lockIfOpen() {
+        closeLock.readLock().lock();
         if (closed) {
-            life.readLock().unlock();
+            closeLock.readLock().unlock();
             throw new IllegalStateException("the database is closed");
         }
     }
@@ -340,13 +342,13 @@ public class NodeStore implements AutoCloseable {
         if (syncedSequence.last() >= mark) {
             return;
         }
-        syncing.lock();
+        syncLock.lock();
         try {
             if (syncedSequence.last() < mark) {
                 put(META, SYNC_ROW, ByteArrays.NONE, true);
             }
         } finally {
-            syncing.unlock();
+            syncLock.unlock();
         }
     }
 
@@ -360,26 +362,26 @@ public class NodeStore implements AutoCloseable {
 
     /** Writes a change atomically, like {@link #write(WriteBatch, boolean)}. */
     public void write(Change change, boolean sync) {
-        enter();
+        lockIfOpen();
         try (var batch = new WriteBatch()) {
             change.addTo(batch);
             write(batch, sync);
         } catch (RocksDBException e) {
             throw halt("written", e);
         } finally {
-            life.readLock().unlock();
+            closeLock.readLock().unlock();
         }
     }
 
     public byte @Nullable [] get(String family, byte[] key) {
-        enter();
+        lockIfOpen();
         try {
             return DiskIo.<byte @Nullable [], RocksDBException>call(
                     () -> db.get(family(family), key));
         } catch (RocksDBException e) {
             throw halt("read", e);
         } finally {
-            life.readLock().unlock();
+            closeLock.readLock().unlock();
         }
     }
 
@@ -388,7 +390,7 @@ public class NodeStore implements AutoCloseable {
      * order.
      */
     public void scan(String family, byte[] prefix, BiConsumer<byte[], byte[]> row) {
-        enter();
+        lockIfOpen();
         try (RocksIterator rows = db.newIterator(family(family))) {
             for (rows.seek(prefix); rows.isValid() && startsWith(rows.key(), prefix); rows.next()) {
                 row.accept(rows.key(), rows.value());
@@ -398,7 +400,7 @@ public class NodeStore implements AutoCloseable {
         } catch (RocksDBException e) {
             throw halt("read", e);
         } finally {
-            life.readLock().unlock();
+            closeLock.readLock().unlock();
         }
     }
 
@@ -409,11 +411,11 @@ public class NodeStore implements AutoCloseable {
      * @param operation the failed operation as a past participle: {@code "read"} or {@code
      *     "written"}
      */
-    public RuntimeException halt(String what, RocksDBException e) {
+    public RuntimeException halt(String operation, RocksDBException e) {
         System.err.println(
                 ("==> the database in \"%s\" cannot be %s: %s; stopping immediately, no "
                                 + "unwritten data was acknowledged")
-                        .formatted(directory.database(), what, e.getMessage()));
+                        .formatted(directory.database(), operation, e.getMessage()));
         stop(3);
         return new IllegalStateException(e);
     }
@@ -435,19 +437,19 @@ public class NodeStore implements AutoCloseable {
 
     @Override
     public void close() {
-        life.writeLock().lock();
+        closeLock.writeLock().lock();
         try {
             if (closed) {
                 return;
             }
             closed = true;
         } finally {
-            life.writeLock().unlock();
+            closeLock.writeLock().unlock();
         }
         families.values().forEach(ColumnFamilyHandle::close);
         db.close();
         closeOptions();
-        copies.close();
+        backups.close();
         directory.close();
     }
 

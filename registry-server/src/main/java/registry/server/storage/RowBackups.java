@@ -37,13 +37,13 @@ import registry.common.util.ByteArrays;
 public final class RowBackups implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(RowBackups.class);
 
-    private static final int HEAD = 8;
+    private static final int HEADER_BYTES = 8;
 
     /**
      * The number of bytes by which the file may exceed twice the size of its live rows before it is
      * compacted.
      */
-    private static final long MAX_GROWTH = 1 << 20;
+    private static final long COMPACTION_SLACK_BYTES = 1 << 20;
 
     public record Row(String family, byte[] key, byte[] value) {}
 
@@ -70,15 +70,15 @@ public final class RowBackups implements AutoCloseable {
      * Backs up a row, or deletes its backup if the value is null. A failure is logged and not
      * thrown.
      */
-    public void keep(String family, byte[] key, byte @Nullable [] value) {
-        keep(name(family, key), value);
+    public void put(String family, byte[] key, byte @Nullable [] value) {
+        put(name(family, key), value);
     }
 
-    private synchronized void keep(String name, byte @Nullable [] value) {
+    private synchronized void put(String name, byte @Nullable [] value) {
         try {
-            OutputStream to = out == null || size > maxSize ? open() : out;
+            OutputStream stream = out == null || size > maxSize ? open() : out;
             byte[] record = record(name, value);
-            to.write(record);
+            stream.write(record);
             size += record.length;
         } catch (IOException e) {
             log.warn("failed to write row backup: file={} error={}", file, e);
@@ -108,32 +108,32 @@ public final class RowBackups implements AutoCloseable {
      * Replaces the backups of a column family with the given rows. Used at startup, because a crash
      * can leave the backups out of date.
      */
-    public synchronized void keepOnly(String family, List<Row> rows) {
-        Map<String, byte[]> others = new LinkedHashMap<>();
+    public synchronized void replaceAll(String family, List<Row> rows) {
+        Map<String, byte[]> stale = new LinkedHashMap<>();
         try {
-            readInto(others);
+            readInto(stale);
         } catch (IOException e) {
             log.warn("failed to read row backups: directory={} error={}", directory, e);
         }
         for (Row row : rows) {
             String name = name(family, row.key());
-            if (!Arrays.equals(others.remove(name), row.value())) {
-                keep(name, row.value());
+            if (!Arrays.equals(stale.remove(name), row.value())) {
+                put(name, row.value());
             }
         }
-        for (String name : others.keySet()) {
+        for (String name : stale.keySet()) {
             if (name.startsWith(family + "/")) {
-                keep(name, null);
+                put(name, null);
             }
         }
     }
 
     /** Returns all intact row backups. */
     public List<Row> read() throws IOException {
-        Map<String, byte[]> copies = new LinkedHashMap<>();
-        readInto(copies);
+        Map<String, byte[]> backups = new LinkedHashMap<>();
+        readInto(backups);
         List<Row> rows = new ArrayList<>();
-        copies.forEach((name, value) -> {
+        backups.forEach((name, value) -> {
             int slash = name.indexOf('/');
             byte[] key = name.substring(slash + 1).getBytes(ISO_8859_1);
             rows.add(new Row(name.substring(0, slash), key, value));
@@ -145,12 +145,12 @@ public final class RowBackups implements AutoCloseable {
     private OutputStream open() throws IOException {
         close();
         PrivateFiles.createDirectory(directory);
-        Map<String, byte[]> copies = new LinkedHashMap<>();
-        boolean usable = readInto(copies);
+        Map<String, byte[]> backups = new LinkedHashMap<>();
+        boolean usable = readInto(backups);
         var content = new ByteArrayOutputStream();
-        copies.forEach((name, value) -> content.writeBytes(record(name, value)));
+        backups.forEach((name, value) -> content.writeBytes(record(name, value)));
         size = Files.exists(file) ? Files.size(file) : 0;
-        maxSize = 2L * content.size() + MAX_GROWTH;
+        maxSize = 2L * content.size() + COMPACTION_SLACK_BYTES;
         if (!usable || size > maxSize) {
             DurableFiles.replace(file, content.toByteArray());
             size = content.size();
@@ -163,15 +163,15 @@ public final class RowBackups implements AutoCloseable {
      * Reads all intact records into the map. Returns false if any record is damaged, in which case
      * the file must be rewritten before it is appended to.
      */
-    private boolean readInto(Map<String, byte[]> copies) throws IOException {
+    private boolean readInto(Map<String, byte[]> backups) throws IOException {
         boolean usable = true;
         ByteBuffer in =
                 ByteBuffer.wrap(Files.exists(file) ? Files.readAllBytes(file) : new byte[0]);
         while (in.hasRemaining()) {
             int length = in.remaining() < Integer.BYTES ? -1 : in.getInt();
-            boolean whole = length >= HEAD && length <= in.remaining();
-            int rest = whole ? length : in.remaining();
-            usable &= take(in.slice(in.position(), rest), copies);
+            boolean complete = length >= HEADER_BYTES && length <= in.remaining();
+            int rest = complete ? length : in.remaining();
+            usable &= readRecord(in.slice(in.position(), rest), backups);
             in.position(in.position() + rest);
         }
         return usable;
@@ -181,8 +181,8 @@ public final class RowBackups implements AutoCloseable {
      * Applies one record, without its length prefix, to the map. Returns false if the record is
      * damaged.
      */
-    private boolean take(ByteBuffer in, Map<String, byte[]> copies) {
-        if (in.remaining() < HEAD || in.getInt() != checksum(in.slice())) {
+    private boolean readRecord(ByteBuffer in, Map<String, byte[]> backups) {
+        if (in.remaining() < HEADER_BYTES || in.getInt() != checksum(in.slice())) {
             log.warn("skipping damaged row backup: file={}", file);
             return false;
         }
@@ -190,9 +190,9 @@ public final class RowBackups implements AutoCloseable {
         byte[] name = new byte[Math.abs(length)];
         in.get(name);
         if (length < 0) {
-            copies.remove(new String(name, ISO_8859_1));
+            backups.remove(new String(name, ISO_8859_1));
         } else {
-            copies.put(new String(name, ISO_8859_1), ByteArrays.rest(in));
+            backups.put(new String(name, ISO_8859_1), ByteArrays.rest(in));
         }
         return true;
     }

@@ -29,7 +29,7 @@ final class WalSyncMarker {
         return last;
     }
 
-    synchronized void reached(long sequence) throws IOException {
+    synchronized void advanceTo(long sequence) throws IOException {
         if (last < sequence) {
             file.seek(0);
             file.writeLong(sequence);

@@ -68,9 +68,9 @@ class BootstrapTest {
 
     @Test
     void differentPromisesStopLoudlyUntilAClusterExists() {
-        assertThat(next(holds("a", ABC), holds("b", BCD))).isInstanceOf(Step.Stuck.class);
+        assertThat(next(holds("a", ABC), holds("b", BCD))).isInstanceOf(Step.Conflict.class);
         assertThat(next(fresh("c", 3), holds("a", ABC), holds("b", BCD)))
-                .isInstanceOf(Step.Stuck.class);
+                .isInstanceOf(Step.Conflict.class);
         assertThat(next(holds("a", ABC), takesPart("b", BCD), takesPart("c", BCD)))
                 .isEqualTo(new Step.Join("c2"));
     }
@@ -78,9 +78,9 @@ class BootstrapTest {
     @Test
     void differentExpectationsAndSeveralClustersAreRefused() {
         assertThat(next(fresh("a", 3), fresh("b", 5), fresh("c", 3)))
-                .isInstanceOf(Step.Stuck.class);
+                .isInstanceOf(Step.Conflict.class);
         assertThat(next(fresh("x", 3), takesPart("a", ABC), takesPart("d", BCD)))
-                .isInstanceOf(Step.Stuck.class);
+                .isInstanceOf(Step.Conflict.class);
         assertThat(next(fresh("x", 0))).isInstanceOf(Step.Wait.class);
     }
 
@@ -127,7 +127,7 @@ class BootstrapTest {
             case Step.Join join ->
                     new ServerMetadata(self.raftId(), join.clusterId(), 3, BootstrapVote.NONE);
             case Step.Wait wait -> self;
-            case Step.Stuck stuck -> self;
+            case Step.Conflict stuck -> self;
         };
     }
 }

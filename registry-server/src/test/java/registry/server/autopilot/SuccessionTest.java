@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.rpc.membership.Predecessor;
 import registry.rpc.membership.ServerIdentity;
-import registry.rpc.membership.ServerMonitor.Response;
+import registry.rpc.membership.ServerIdentityPoller.Response;
 
 /** Server s2 of the cluster "old" evaluates the claim of a cluster that was recovered from s1. */
 class SuccessionTest {

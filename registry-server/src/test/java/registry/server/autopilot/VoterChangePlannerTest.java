@@ -249,9 +249,9 @@ class VoterChangePlannerTest {
     @Test
     void neverBelowQuorum() {
         Group group = new Group(ABC).silent("b1", DELAY);
-        assertThat(group.facts().canDoWithout("b1")).isTrue();
-        assertThat(group.facts().canDoWithout("c1")).isFalse();
-        assertThat(group("a1").facts().canDoWithout("a1")).isFalse();
+        assertThat(group.facts().hasQuorumWithout("b1")).isTrue();
+        assertThat(group.facts().hasQuorumWithout("c1")).isFalse();
+        assertThat(group("a1").facts().hasQuorumWithout("a1")).isFalse();
         assertThat(next(group.facts(), member("c1", State.LEFT), member("b1", State.ALIVE)))
                 .isEmpty();
     }

@@ -23,7 +23,7 @@ class RowBackupsTest {
         if (copies == null) {
             copies = new RowBackups(dir);
         }
-        copies.keep("local", key.getBytes(UTF_8), value == null ? null : value.getBytes(UTF_8));
+        copies.put("local", key.getBytes(UTF_8), value == null ? null : value.getBytes(UTF_8));
     }
 
     private Map<String, String> read() throws IOException {
@@ -46,10 +46,10 @@ class RowBackupsTest {
         keep("gone", "1");
         keep("s/é", "2");
         keep("gone", null);
-        copies.keep("meta", new byte[] {'/'}, new byte[0]);
+        copies.put("meta", new byte[] {'/'}, new byte[0]);
         assertThat(read()).isEqualTo(Map.of("local s/é", "2", "meta /", ""));
 
-        copies.keepOnly("local", List.of(new Row("local", new byte[] {'n'}, new byte[] {'3'})));
+        copies.replaceAll("local", List.of(new Row("local", new byte[] {'n'}, new byte[] {'3'})));
         assertThat(read()).isEqualTo(Map.of("local n", "3", "meta /", ""));
     }
 

@@ -181,7 +181,7 @@ final class ForwardingHandler {
                 known == null ? read.request() : read.request().waiting(0, Duration.ZERO);
         ApiResponse reply = read(request, maxStale);
         if (mayBeKept) {
-            agentCache.keep(client, serverClient, read.request(), reply);
+            agentCache.put(client, serverClient, read.request(), reply);
         }
         return answer(read, reply, !mayBeKept);
     }

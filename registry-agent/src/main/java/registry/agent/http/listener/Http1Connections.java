@@ -41,7 +41,7 @@ final class Http1Connections extends HttpConnectionFactory {
     /**
      * The characters allowed in a host in addition to letters and digits (RFC 3986, section 3.2.2).
      */
-    private static final String IN_HOSTS = "!$%&'()*+,-.:;=[]_~";
+    private static final String HOST_PUNCTUATION = "!$%&'()*+,-.:;=[]_~";
 
     /**
      * The limit on header fields. A parsed field takes up to 25 times as much memory as its text.
@@ -85,7 +85,9 @@ final class Http1Connections extends HttpConnectionFactory {
                                         HttpStatus.REQUEST_HEADER_FIELDS_TOO_LARGE_431);
                             }
                             super.parsedHeader(
-                                    field.getHeader() == HttpHeader.HOST ? host(field) : field);
+                                    field.getHeader() == HttpHeader.HOST
+                                            ? parseHost(field)
+                                            : field);
                         }
                     };
             return handler;
@@ -123,19 +125,19 @@ final class Http1Connections extends HttpConnectionFactory {
                         == getHttpConfiguration().getIdleTimeout();
     }
 
-    private static HttpField host(HttpField field) {
+    private static HttpField parseHost(HttpField field) {
         String value = field.getValue() == null ? "" : field.getValue();
-        for (int at = 0; at < value.length(); at++) {
-            char c = value.charAt(at);
-            if (!isAlphanumeric(c) && IN_HOSTS.indexOf(c) < 0) {
+        for (int i = 0; i < value.length(); i++) {
+            char c = value.charAt(i);
+            if (!isAlphanumeric(c) && HOST_PUNCTUATION.indexOf(c) < 0) {
                 throw new HttpException.RuntimeException(
                         HttpStatus.BAD_REQUEST_400, "malformed Host header");
             }
         }
-        return field instanceof HostPortHttpField known
-                        && known.getHost() != null
-                        && !known.getHost().isBlank()
-                ? new Host(known.getHostPort())
+        return field instanceof HostPortHttpField parsed
+                        && parsed.getHost() != null
+                        && !parsed.getHost().isBlank()
+                ? new Host(parsed.getHostPort())
                 : new Host(new HostPort("localhost" + value));
     }
 

@@ -41,11 +41,11 @@ public final class HttpListeners implements AutoCloseable {
      * The idle timeout while a request or response is being transferred. It does not apply between
      * requests.
      */
-    private static final long IDLE_MILLIS = 30_000;
+    private static final long IDLE_TIMEOUT_MILLIS = 30_000;
 
-    private static final int INPUT_BUFFER = 8 << 10;
+    private static final int INPUT_BUFFER_BYTES = 8 << 10;
 
-    private static final int MAX_HTTP2_HEAD = 32 << 10;
+    private static final int MAX_HTTP2_HEADER_BYTES = 32 << 10;
 
     /** The maximum number of concurrent requests on one HTTP/2 connection. */
     private static final int MAX_STREAMS = 1_000;
@@ -105,23 +105,31 @@ public final class HttpListeners implements AutoCloseable {
     }
 
     private void openSecure(AgentConfig.Https https) throws IOException {
-        var own = new HttpsCertificates(https);
-        certificates = own;
+        var loaded = new HttpsCertificates(https);
+        certificates = loaded;
         var http = new Http1Connections(http());
         var http2 = http2();
         // Without arguments, ALPN offers the connector's protocols under their standard names.
         var alpn = new ALPNServerConnectionFactory();
         alpn.setDefaultProtocol(http.getProtocol());
         for (String address : https.addresses()) {
-            var tls = new SslConnectionFactory(own.factory(), alpn.getProtocol());
+            var tls = new SslConnectionFactory(loaded.factory(), alpn.getProtocol());
             // The customizer would reject requests whose Host does not match the certificate.
             tls.setEnsureSecureRequestCustomizer(false);
             var handshakes = new TlsHandshakeMonitor(https.handshakeTimeout());
             tls.addBean(handshakes);
-            var first = new PlainHttpRejector(tls);
-            first.addBean(handshakes);
+            var detector = new PlainHttpRejector(tls);
+            detector.addBean(handshakes);
             secure.add(
-                    open("https", address, config.ports().https(), first, tls, alpn, http2, http));
+                    open(
+                            "https",
+                            address,
+                            config.ports().https(),
+                            detector,
+                            tls,
+                            alpn,
+                            http2,
+                            http));
         }
     }
 
@@ -130,14 +138,14 @@ public final class HttpListeners implements AutoCloseable {
         // Use a lower limit, because the HTTP/2 parser does not charge large headers to the
         // client's quota.
         configuration.setRequestHeaderSize(
-                Math.min(configuration.getRequestHeaderSize(), MAX_HTTP2_HEAD));
+                Math.min(configuration.getRequestHeaderSize(), MAX_HTTP2_HEADER_BYTES));
         configuration.addCustomizer(new HostHeaderCustomizer());
         var http2 = new HTTP2ServerConnectionFactory(configuration);
         http2.setMaxConcurrentStreams(MAX_STREAMS);
         // Each canceled stream counts toward this rate limit. A client can cancel all of its
         // queries at once, but a sustained flood closes the connection.
         http2.setRateControlFactory(new WindowRateControl.Factory(4 * MAX_STREAMS));
-        http2.setStreamIdleTimeout(IDLE_MILLIS);
+        http2.setStreamIdleTimeout(IDLE_TIMEOUT_MILLIS);
         return http2;
     }
 
@@ -176,8 +184,8 @@ public final class HttpListeners implements AutoCloseable {
         http.setSendXPoweredBy(false);
         http.setSendDateHeader(true);
         http.setRequestHeaderSize(config.http().maxHeaderBytes());
-        http.setInputBufferSize(INPUT_BUFFER);
-        http.setIdleTimeout(IDLE_MILLIS);
+        http.setInputBufferSize(INPUT_BUFFER_BYTES);
+        http.setIdleTimeout(IDLE_TIMEOUT_MILLIS);
         // KV keys can contain any character, so leave path validation to the routing middleware.
         http.setUriCompliance(UriCompliance.UNSAFE);
         http.setHttpCompliance(Http1Connections.COMPLIANCE);
@@ -217,13 +225,13 @@ public final class HttpListeners implements AutoCloseable {
      * resumes reading on the same thread, unless a pipelined request is already buffered.
      */
     private static final class TcpConnector extends ServerConnector {
-        private final @Nullable Executor onTheSpot;
+        private final @Nullable Executor inlineExecutor;
         private final Map<ManagedSelector, RoundRobinQueue> queues = new ConcurrentHashMap<>();
 
         TcpConnector(Server server, ConnectionFactory... factories) {
             super(server, 1, SELECTORS, factories);
             Executor pool = super.getExecutor();
-            onTheSpot = task -> execute(task, pool);
+            inlineExecutor = task -> execute(task, pool);
         }
 
         private static void execute(Runnable task, Executor pool) {
@@ -243,7 +251,7 @@ public final class HttpListeners implements AutoCloseable {
          */
         @Override
         public Executor getExecutor() {
-            return onTheSpot == null ? super.getExecutor() : onTheSpot;
+            return inlineExecutor == null ? super.getExecutor() : inlineExecutor;
         }
 
         @Override

@@ -12,7 +12,7 @@ import registry.common.tls.TlsFiles;
 /** The HTTPS server certificate and the CAs that are trusted for client certificates. */
 final class HttpsCertificates {
     private static final Logger LOG = LoggerFactory.getLogger(HttpsCertificates.class);
-    private static final String CURE =
+    private static final String RENEWAL_HINT =
             "create a certificate with \"registry tls cert create\" and run "
                     + "\"registry reload\"";
 
@@ -29,11 +29,11 @@ final class HttpsCertificates {
         loaded = config.files().load(TlsFiles.Trust.CA);
         // Only warn, because an expired certificate must not prevent the agent from restarting.
         loaded.fault(Instant.now())
-                .ifPresent(fault ->
+                .ifPresent(problem ->
                         LOG.warn(
                                 "HTTPS certificate is not valid, so clients will reject it: {}; {}",
-                                fault,
-                                CURE));
+                                problem,
+                                RENEWAL_HINT));
         factory.setSslContext(loaded.context());
         factory.setNeedClientAuth(config.verifyIncoming());
         factory.setRenegotiationAllowed(false);
@@ -64,13 +64,13 @@ final class HttpsCertificates {
     void reload(Https config) {
         try {
             TlsFiles.Loaded next = loaded.renewed(config.files(), TlsFiles.Trust.CA);
-            factory.reload(same -> same.setSslContext(next.context()));
+            factory.reload(contextFactory -> contextFactory.setSslContext(next.context()));
             loaded = next;
         } catch (Exception e) {
             LOG.error(
                     "failed to reload HTTPS certificate, keeping the current one: {}; {}",
                     e.getMessage(),
-                    CURE);
+                    RENEWAL_HINT);
         }
     }
 }

@@ -13,7 +13,7 @@ import org.eclipse.jetty.util.Callback;
  * server.
  */
 final class PlainHttpRejector extends DetectorConnectionFactory {
-    private static final byte[] ANSWER =
+    private static final byte[] RESPONSE =
             "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n"
                     .getBytes(StandardCharsets.US_ASCII);
 
@@ -23,6 +23,6 @@ final class PlainHttpRejector extends DetectorConnectionFactory {
 
     @Override
     protected void nextProtocol(Connector connector, EndPoint endPoint, ByteBuffer received) {
-        endPoint.write(Callback.from(endPoint::close), ByteBuffer.wrap(ANSWER));
+        endPoint.write(Callback.from(endPoint::close), ByteBuffer.wrap(RESPONSE));
     }
 }

@@ -17,15 +17,15 @@ final class RequestHeaderParser extends HttpParser {
      * The header size that needs no quota. Larger headers are rare and usually contain single
      * sign-on cookies.
      */
-    private static final int USUAL = 16 << 10;
+    private static final int UNMETERED_HEADER_BYTES = 16 << 10;
 
     private final Object client;
-    private int room = USUAL;
+    private int allowedBytes = UNMETERED_HEADER_BYTES;
     private ClientQuota.@Nullable Permit permit;
 
     RequestHeaderParser(
-            RequestHandler handler, int most, HttpCompliance compliance, Object client) {
-        super(handler, most, compliance);
+            RequestHandler handler, int maxHeaderBytes, HttpCompliance compliance, Object client) {
+        super(handler, maxHeaderBytes, compliance);
         this.client = client;
         // Disable the header cache, which would cost 100 KB per connection from its second request
         // on.
@@ -35,7 +35,7 @@ final class RequestHeaderParser extends HttpParser {
     @Override
     public boolean parseNext(ByteBuffer buffer) {
         boolean ready = super.parseNext(buffer);
-        if (getHeaderLength() <= room || ready) {
+        if (getHeaderLength() <= allowedBytes || ready) {
             return ready;
         }
         int next = 2 * getHeaderLength();
@@ -43,7 +43,7 @@ final class RequestHeaderParser extends HttpParser {
         if (larger != null) {
             release();
             permit = larger;
-            room = next;
+            allowedBytes = next;
         } else {
             buffer.position(buffer.limit());
             badMessage(new HttpException.RuntimeException(HttpStatus.SERVICE_UNAVAILABLE_503));
@@ -61,7 +61,7 @@ final class RequestHeaderParser extends HttpParser {
         if (permit != null) {
             permit.close();
             permit = null;
-            room = USUAL;
+            allowedBytes = UNMETERED_HEADER_BYTES;
         }
     }
 }

@@ -16,7 +16,7 @@ final class TlsHandshakeMonitor implements Connection.Listener, SslHandshakeList
     private static final Logger LOG = LoggerFactory.getLogger(TlsHandshakeMonitor.class);
 
     private final long timeoutMillis;
-    private final LogRateLimiter lines = new LogRateLimiter(Duration.ofSeconds(5));
+    private final LogRateLimiter logLimiter = new LogRateLimiter(Duration.ofSeconds(5));
 
     TlsHandshakeMonitor(Duration timeout) {
         timeoutMillis = Math.max(1, timeout.toMillis());
@@ -43,7 +43,7 @@ final class TlsHandshakeMonitor implements Connection.Listener, SslHandshakeList
             // Do not log TCP health checks, which connect and disconnect without a handshake.
             return;
         }
-        if (lines.allows("")) {
+        if (logLimiter.allows("")) {
             LOG.warn(
                     "HTTPS handshake failed: address={} reason=\"{}\"",
                     event.getEndPoint().getRemoteSocketAddress() instanceof InetSocketAddress peer

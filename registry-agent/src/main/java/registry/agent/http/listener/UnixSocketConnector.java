@@ -46,26 +46,26 @@ final class UnixSocketConnector extends UnixDomainServerConnector {
         findOwner(path.getFileSystem().getUserPrincipalLookupService());
         int length = path.toString().getBytes(StandardCharsets.UTF_8).length;
         if (length > MAX_UNIX_DOMAIN_PATH_LENGTH) {
-            throw refused(
+            throw listenError(
                     "the path is %d bytes long, but the limit for sockets is %d"
                             .formatted(length, MAX_UNIX_DOMAIN_PATH_LENGTH));
         }
         Path directory = path.toAbsolutePath().getParent();
         if (directory != null && !Files.isDirectory(directory)) {
-            throw refused("directory does not exist: " + directory);
+            throw listenError("directory does not exist: " + directory);
         }
         if (directory != null && !Files.isWritable(directory)) {
-            throw refused("directory is not writable: " + directory);
+            throw listenError("directory is not writable: " + directory);
         }
         if (!Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
             return;
         }
         if (!Files.readAttributes(path, BasicFileAttributes.class).isOther()) {
-            throw refused(
+            throw listenError(
                     "the path exists and is not a socket; move the file or choose another path");
         }
         if (isInUse(path)) {
-            throw refused(
+            throw listenError(
                     "another process is listening on this socket; stop it or choose another path");
         }
         Files.delete(path);
@@ -82,8 +82,8 @@ final class UnixSocketConnector extends UnixDomainServerConnector {
         }
     }
 
-    private IOException refused(String why) {
-        return new IOException("http: listen unix " + getUnixDomainPath() + ": " + why);
+    private IOException listenError(String reason) {
+        return new IOException("http: listen unix " + getUnixDomainPath() + ": " + reason);
     }
 
     private static boolean isInUse(Path path) throws IOException {

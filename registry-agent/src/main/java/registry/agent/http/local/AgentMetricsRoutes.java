@@ -27,13 +27,13 @@ record AgentMetricsRoutes(Metrics metrics) {
         String accept = request.header("Accept");
         if (request.query().first("format").equals("prometheus")
                 || accept != null && accept.startsWith("application/openmetrics-text")) {
-            return metrics.isForPrometheus()
+            return metrics.isPrometheusEnabled()
                     ? ApiResponse.json(metrics.prometheus().getBytes(UTF_8))
                             .withContentType(PROMETHEUS)
                     : ApiResponse.text(
                             415,
                             "Prometheus is not enabled since its retention time is not positive");
         }
-        return ApiResponse.json(request, metrics.finished());
+        return ApiResponse.json(request, metrics.report());
     }
 }

@@ -28,7 +28,7 @@ import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.CompiledPolicy;
 import registry.rpc.membership.MembershipView;
 import registry.server.autopilot.AutopilotHealth.ServerHealth;
-import registry.server.autopilot.ServerHealthMonitor;
+import registry.server.autopilot.AutopilotHealthMonitor;
 import registry.server.health.summary.HealthEvaluator.Absence;
 import registry.server.health.summary.HealthEvaluator.Absent;
 import registry.server.health.summary.HealthEvaluator.Servers;
@@ -74,7 +74,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
     private final StateStore store;
     private final Consensus consensus;
     private final MembershipView members;
-    private final ServerHealthMonitor autopilot;
+    private final AutopilotHealthMonitor autopilot;
     private final Supplier<List<Finding>> otherProblems;
     private final InstantSource clock;
     private final Thread thread =
@@ -111,7 +111,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
             StateStore store,
             Consensus consensus,
             MembershipView members,
-            ServerHealthMonitor autopilot,
+            AutopilotHealthMonitor autopilot,
             Supplier<List<Finding>> otherProblems,
             InstantSource clock) {
         this.otherProblems = otherProblems;
@@ -159,7 +159,7 @@ public final class HealthSummaryEndpoint implements AutoCloseable {
         Set<String> unreachableHosts =
                 all.stream()
                         .filter(member -> member.state() == MembershipView.State.FAILED)
-                        .filter(member -> !member.facts().containsKey(MembershipView.ENDED))
+                        .filter(member -> !member.facts().containsKey(MembershipView.AGENT_STOPPED))
                         .map(MembershipView.Peer::name)
                         .collect(Collectors.toSet());
         List<Finding> problems = new ArrayList<>(otherProblems.get());

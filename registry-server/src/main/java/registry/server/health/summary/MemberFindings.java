@@ -48,7 +48,7 @@ final class MemberFindings {
 
     private static List<Finding> certificates(List<Peer> alive, Authorizer caller, Instant now) {
         List<Finding> problems = new ArrayList<>();
-        for (String fact : List.of(MembershipView.CERTIFICATE, MembershipView.AUTHORITY)) {
+        for (String fact : List.of(MembershipView.CERTIFICATE, MembershipView.CA_CERTIFICATE)) {
             alive.stream()
                     .filter(each -> caller.allows(Permission.read(Resource.NODE, each.name())))
                     .flatMap(each -> expiry(each, fact))
@@ -59,7 +59,7 @@ final class MemberFindings {
                         if (!expiring.isEmpty()) {
                             problems.add(
                                     certificates(
-                                            fact.equals(MembershipView.AUTHORITY),
+                                            fact.equals(MembershipView.CA_CERTIFICATE),
                                             valid,
                                             expiring));
                         }
@@ -102,12 +102,14 @@ final class MemberFindings {
         for (Peer member : alive) {
             member.facts()
                     .forEach((fact, reason) -> {
-                        String service = fact.replaceFirst("^" + MembershipView.REFUSED, "");
+                        String service =
+                                fact.replaceFirst("^" + MembershipView.REJECTED_SERVICE_PREFIX, "");
                         Permission needed =
                                 service.isEmpty()
                                         ? Permission.read(Resource.NODE, member.name())
                                         : Permission.read(Resource.SERVICE, service);
-                        if (fact.startsWith(MembershipView.REFUSED) && caller.allows(needed)) {
+                        if (fact.startsWith(MembershipView.REJECTED_SERVICE_PREFIX)
+                                && caller.allows(needed)) {
                             nodesByFailure
                                     .computeIfAbsent(
                                             List.of(service, reason), _ -> new ArrayList<>())

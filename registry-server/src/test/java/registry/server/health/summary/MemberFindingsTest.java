@@ -28,7 +28,8 @@ class MemberFindingsTest {
     void reportsCertificateInLastTenthOfLifetimeUpTo30Days(
             String valid, Instant before, Instant due) {
         var members = new FakeMembers();
-        members.put("n1", "10.0.0.1", 0, State.ALIVE, "", Map.of(MembershipView.AUTHORITY, valid));
+        members.put(
+                "n1", "10.0.0.1", 0, State.ALIVE, "", Map.of(MembershipView.CA_CERTIFICATE, valid));
         assertThat(problems(members, before)).isEmpty();
         assertThat(problems(members, due))
                 .singleElement()
@@ -68,11 +69,17 @@ class MemberFindingsTest {
     @Test
     void groupsFailedRegistrationsByServiceAndReason() {
         var members = new FakeMembers();
-        Map<String, String> web = Map.of(MembershipView.REFUSED + "web", "permission denied");
+        Map<String, String> web =
+                Map.of(MembershipView.REJECTED_SERVICE_PREFIX + "web", "permission denied");
         members.put("n1", "10.0.0.1", 0, State.ALIVE, "", web);
         members.put("n2", "10.0.0.1", 0, State.ALIVE, "", web);
         members.put(
-                "n3", "10.0.0.1", 0, State.ALIVE, "", Map.of(MembershipView.REFUSED, "no room"));
+                "n3",
+                "10.0.0.1",
+                0,
+                State.ALIVE,
+                "",
+                Map.of(MembershipView.REJECTED_SERVICE_PREFIX, "no room"));
         members.put("n4", "10.0.0.1", 0, State.FAILED, "", web);
         members.put("n5", "10.0.0.1", 0, State.ALIVE, "", Map.of("another", "fact"));
         assertThat(messagesAt(members, "2026-12-24T00:00:00Z"))

@@ -27,8 +27,8 @@ import registry.server.state.StateStore;
  * Autopilot configuration to {@link Consensus}. This class is thread-safe and does no I/O while
  * holding its lock.
  */
-public final class ServerHealthMonitor {
-    private static final Duration INTERVAL = Duration.ofSeconds(2);
+public final class AutopilotHealthMonitor {
+    private static final Duration CHECK_INTERVAL = Duration.ofSeconds(2);
 
     /** The last contact of a server that has not responded to this leader. */
     private static final Duration UNKNOWN_CONTACT = Duration.ofNanos(-1);
@@ -42,7 +42,7 @@ public final class ServerHealthMonitor {
     private final InstantSource clock;
 
     @GuardedBy("this")
-    private final Map<String, Health> healths = new HashMap<>();
+    private final Map<String, Health> healthByRaftId = new HashMap<>();
 
     private record Health(boolean healthy, Instant since) {}
 
@@ -52,7 +52,7 @@ public final class ServerHealthMonitor {
      * @param initial the configuration to use until one is written through the API
      * @param clock the source of the reported {@code StableSince} timestamps
      */
-    public ServerHealthMonitor(
+    public AutopilotHealthMonitor(
             StateStore store,
             Consensus consensus,
             MembershipView members,
@@ -76,27 +76,32 @@ public final class ServerHealthMonitor {
     public Duration run(long term) {
         consensus.configure(config());
         health();
-        return INTERVAL;
+        return CHECK_INTERVAL;
     }
 
     public AutopilotHealth health() {
         AutopilotConfig config = config();
         List<FollowerProgress> progress = new ArrayList<>(consensus.progress());
-        progress.sort(Comparator.comparing(each -> each.peer().id()));
+        progress.sort(Comparator.comparing(follower -> follower.peer().id()));
         FollowerProgress leader =
-                progress.stream().filter(each -> each.peer().leader()).findFirst().orElse(null);
+                progress.stream()
+                        .filter(follower -> follower.peer().leader())
+                        .findFirst()
+                        .orElse(null);
         List<ServerHealth> servers =
-                progress.stream().map(each -> server(each, leader, config)).toList();
+                progress.stream()
+                        .map(follower -> evaluateServer(follower, leader, config))
+                        .toList();
         List<ServerHealth> voters = servers.stream().filter(ServerHealth::voter).toList();
         long healthyVoters = voters.stream().filter(ServerHealth::healthy).count();
-        int tolerated = (int) healthyVoters - (voters.size() / 2 + 1);
+        int failureTolerance = (int) healthyVoters - (voters.size() / 2 + 1);
         boolean healthy = leader != null && servers.stream().allMatch(ServerHealth::healthy);
-        return new AutopilotHealth(healthy, Math.max(0, tolerated), servers);
+        return new AutopilotHealth(healthy, Math.max(0, failureTolerance), servers);
     }
 
-    private ServerHealth server(
-            FollowerProgress each, @Nullable FollowerProgress leader, AutopilotConfig config) {
-        Consensus.Peer peer = each.peer();
+    private ServerHealth evaluateServer(
+            FollowerProgress follower, @Nullable FollowerProgress leader, AutopilotConfig config) {
+        Consensus.Peer peer = follower.peer();
         MembershipView.Peer member = members.member(peer.id());
         String status = member == null ? "none" : member.state().name().toLowerCase(Locale.ROOT);
         boolean healthy =
@@ -105,10 +110,10 @@ public final class ServerHealthMonitor {
                         && member.state() == MembershipView.State.ALIVE
                         && !member.facts().containsKey(MembershipView.DISK_STALLED)
                         && (peer.leader()
-                                || each.responsive()
-                                        && each.lastContactMillis()
+                                || follower.responsive()
+                                        && follower.lastContactMillis()
                                                 <= config.lastContactThreshold().toMillis()
-                                        && each.lastIndex() + config.maxTrailingLogs()
+                                        && follower.lastIndex() + config.maxTrailingLogs()
                                                 >= leader.lastIndex());
         return new ServerHealth(
                 peer.id(),
@@ -118,23 +123,23 @@ public final class ServerHealthMonitor {
                 version(member),
                 peer.leader(),
                 peer.voter(),
-                each.lastContactMillis() == Consensus.NEVER
+                follower.lastContactMillis() == Consensus.NEVER
                         ? UNKNOWN_CONTACT
-                        : Duration.ofMillis(each.lastContactMillis()),
-                each.lastTerm(),
-                each.lastIndex(),
+                        : Duration.ofMillis(follower.lastContactMillis()),
+                follower.lastTerm(),
+                follower.lastIndex(),
                 healthy,
-                since(each.raftId(), healthy).toString(),
+                updateStableSince(follower.raftId(), healthy).toString(),
                 meta(peer.node()));
     }
 
-    private synchronized Instant since(String raftId, boolean healthy) {
-        Health before = healths.get(raftId);
-        if (before != null && before.healthy() == healthy) {
-            return before.since();
+    private synchronized Instant updateStableSince(String raftId, boolean healthy) {
+        Health previous = healthByRaftId.get(raftId);
+        if (previous != null && previous.healthy() == healthy) {
+            return previous.since();
         }
-        Instant now = before == null && !healthy ? NEVER : clock.instant();
-        healths.put(raftId, new Health(healthy, now));
+        Instant now = previous == null && !healthy ? NEVER : clock.instant();
+        healthByRaftId.put(raftId, new Health(healthy, now));
         return now;
     }
 

@@ -27,7 +27,7 @@ import registry.rpc.transport.Transport;
  * protocol works across clusters, so an agent can find out which cluster a server belongs to before
  * sending it any other request. This class is thread-safe.
  */
-public final class ServerMonitor implements AutoCloseable {
+public final class ServerIdentityPoller implements AutoCloseable {
     /** The maximum number of addresses that gossip can make an agent connect to. */
     private static final int MAX_ADDRESSES = 64;
 
@@ -37,7 +37,7 @@ public final class ServerMonitor implements AutoCloseable {
     private static final long REQUEST_TIMEOUT_MILLIS = 5_000;
     private static final long MAX_RECONNECT_DELAY_MILLIS = 500;
 
-    private static final Logger log = LoggerFactory.getLogger(ServerMonitor.class);
+    private static final Logger log = LoggerFactory.getLogger(ServerIdentityPoller.class);
 
     private final Transport transport;
     private final String datacenter;
@@ -59,7 +59,8 @@ public final class ServerMonitor implements AutoCloseable {
      * @param datacenter the local datacenter; servers in other datacenters are ignored
      * @param onChange called when a server connects or reports a different identity; must not block
      */
-    public ServerMonitor(Transport transport, String datacenter, String nodeId, Runnable onChange) {
+    public ServerIdentityPoller(
+            Transport transport, String datacenter, String nodeId, Runnable onChange) {
         this.transport = transport;
         this.datacenter = datacenter;
         this.nodeId = nodeId;
@@ -151,10 +152,13 @@ public final class ServerMonitor implements AutoCloseable {
         private volatile @Nullable Received latest;
 
         Target(String address) {
-            InetSocketAddress at = IpAddresses.socketAddress(address);
+            InetSocketAddress socketAddress = IpAddresses.socketAddress(address);
             dialer =
                     transport.dial(
-                            "", protocol(nodeId, this), () -> at, MAX_RECONNECT_DELAY_MILLIS);
+                            "",
+                            protocol(nodeId, this),
+                            () -> socketAddress,
+                            MAX_RECONNECT_DELAY_MILLIS);
         }
 
         @Override
@@ -195,11 +199,11 @@ public final class ServerMonitor implements AutoCloseable {
             if (!response.server().datacenter().equals(datacenter)) {
                 return;
             }
-            Received before = latest;
+            Received previous = latest;
             latest = new Received(connection, response);
-            if (before == null
-                    || before.connection() != connection
-                    || !before.response().server().equals(response.server())) {
+            if (previous == null
+                    || previous.connection() != connection
+                    || !previous.response().server().equals(response.server())) {
                 onChange.run();
             }
         }

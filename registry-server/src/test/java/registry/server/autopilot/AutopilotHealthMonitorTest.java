@@ -23,15 +23,15 @@ import registry.server.state.StateWatches;
 import registry.server.state.Tx;
 
 /** The configuration of autopilot, and the health that it reports. */
-class ServerHealthMonitorTest {
+class AutopilotHealthMonitorTest {
     private final Group group = new Group();
     private final TestServer.FakeMembers members = new TestServer.FakeMembers();
     private final StateStore store = new StateStore(new StateWatches(waiters -> {}));
     private long index;
-    private final ServerHealthMonitor autopilot = autopilot(AutopilotConfig.DEFAULT);
+    private final AutopilotHealthMonitor autopilot = autopilot(AutopilotConfig.DEFAULT);
 
-    private ServerHealthMonitor autopilot(AutopilotConfig config) {
-        return new ServerHealthMonitor(store, group, members, config, InstantSource.system());
+    private AutopilotHealthMonitor autopilot(AutopilotConfig config) {
+        return new AutopilotHealthMonitor(store, group, members, config, InstantSource.system());
     }
 
     /** The leader decides about the voters by what was written last. */
