@@ -88,9 +88,8 @@ final class UnauthenticatedLoadIT {
                             HTTP,
                             30,
                             then(http("PUT /v1/agent/service/register", body(2 * MIB)), MIB)),
-                    new Kind(
-                            HTTP, 2, http(("GET /v1/status/leader?" + "a&").repeat(50_000), end())),
-                    new Kind(HTTP, 2, http(("GET /v1/kv/" + "/..").repeat(30_000), end())),
+                    new Kind(HTTP, 2, http("GET /v1/status/leader?" + "a&".repeat(50_000), end())),
+                    new Kind(HTTP, 2, http("GET /v1/kv/" + "/..".repeat(30_000), end())),
                     new Kind(DNS, 200, then(new byte[] {-1, -1}, 60_000)),
                     new Kind(DNS, 4, chainOfNames()),
                     new Kind(GOSSIP, 300, number -> greeting(number, MIB)),

@@ -75,7 +75,7 @@ final class RequestForwardingTest extends ControllerFixture {
                     """
                             .formatted(persistence));
             awaitServing(one.port());
-            String cookies = ("Cookie: a=" + "x").repeat(12_000) + "; SRV=unknown~7; b=2\r\n";
+            String cookies = "Cookie: a=" + "x".repeat(12_000) + "; SRV=unknown~7; b=2\r\n";
             String headers = cookies + "X-Forwarded-For: 192.0.2.1\r\n";
             List<Socket> clients = new ArrayList<>();
             List<String> expected = new ArrayList<>();

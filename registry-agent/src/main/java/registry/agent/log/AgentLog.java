@@ -275,7 +275,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
         return TIME.format(event.getInstant())
                 + " ["
                 + level
-                + ("]" + " ").repeat(6 - level.length())
+                + "]"
+                + " ".repeat(6 - level.length())
                 + subsystem(event.getLoggerName())
                 + ": "
                 + escapeControlCharacters(event.getFormattedMessage())

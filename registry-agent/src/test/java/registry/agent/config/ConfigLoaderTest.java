@@ -438,7 +438,8 @@ class ConfigLoaderTest {
         assertThat(
                         sources.file(
                                         "f.json",
-                                        ("{\"telemetry\": " + "[").repeat(2000)
+                                        "{\"telemetry\": "
+                                                + "[".repeat(2000)
                                                 + "]".repeat(2000)
                                                 + "}")
                                 .fault())

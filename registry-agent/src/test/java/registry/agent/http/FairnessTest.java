@@ -102,8 +102,7 @@ class FairnessTest {
     void servesOtherClientWhileConnectionsKeepSendingInput() throws IOException {
         AtomicInteger flooded = startWithSlowReads(200);
         String request =
-                ("GET /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nX: " + "x").repeat(4_000)
-                        + "\r\n\r\n";
+                "GET /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nX: " + "x".repeat(4_000) + "\r\n\r\n";
         for (Wire wire : connect(FLOODER, 4)) {
             Thread.startVirtualThread(() -> {
                 try {

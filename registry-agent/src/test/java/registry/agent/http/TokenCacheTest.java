@@ -40,7 +40,7 @@ class TokenCacheTest {
         try (var api = new TestApi(TestApi.config("{\"acl\": {\"enabled\": true}}"), this::grant)) {
             api.http.start();
             api.send("GET", "/v1/agent/self?token=valid");
-            api.send("GET", ("/v1/agent/self?token=" + "x").repeat(10_000));
+            api.send("GET", "/v1/agent/self?token=" + "x".repeat(10_000));
             await().until(() -> watched.contains("x".repeat(1024)));
             for (int i = 0; i < 2100; i++) {
                 assertThat(api.send("GET", "/v1/agent/checks?token=" + i).status()).isEqualTo(200);

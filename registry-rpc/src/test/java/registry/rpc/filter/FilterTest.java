@@ -92,16 +92,16 @@ class FilterTest {
 
     @Test
     void depthLengthAndRepetitionsAreBounded() {
-        String ok = "(".repeat(16) + ("Port == 1" + ")").repeat(16);
+        String ok = "(".repeat(16) + "Port == 1" + ")".repeat(16);
         assertThat(Filter.of(ok, NodeService.class).test(WEB)).isFalse();
         for (String bad :
                 List.of(
                         "(" + ok + ")",
                         "(".repeat(4000),
                         "not ".repeat(17) + "Port == 1",
-                        ("Service == " + "x").repeat(66_000),
+                        "Service == " + "x".repeat(66_000),
                         "Service matches `((a{1000}){1000}){1000}`",
-                        ("Service matches `" + "(").repeat(2000) + "`",
+                        "Service matches `" + "(".repeat(2000) + "`",
                         "Service matches `\\Q[\\E(a{300}){300}`",
                         "Service matches `a{1000}(?i){9}(?i){9}`",
                         "Service matches `a{1000}\\Q\\E{9}`",
@@ -147,7 +147,7 @@ class FilterTest {
     void expressionThatTakesTooLongIsGivenUp() {
         Predicate<NodeService> costly =
                 Filter.of("Service matches `((x?){20}){20}y`", NodeService.class);
-        byte[] json = (("{\"Service\":\"" + "x").repeat(4_096) + "\"}").getBytes(UTF_8);
+        byte[] json = ("{\"Service\":\"" + "x".repeat(4_096) + "\"}").getBytes(UTF_8);
         NodeService named = Json.read(json, NodeService.class);
 
         assertThatThrownBy(() -> Stream.generate(() -> named).limit(10_000).filter(costly).count())
