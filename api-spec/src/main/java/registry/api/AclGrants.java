@@ -6,8 +6,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a token or role may do: policies, and what stands for policies that are often needed. Empty
- * lists are absent in JSON.
+ * The permissions of a token or role: its policies, and the identities and templates from which
+ * further policies are generated. Empty lists are omitted from the JSON.
  */
 @JsonInclude(JsonInclude.Include.NON_EMPTY)
 public record AclGrants(
@@ -17,26 +17,27 @@ public record AclGrants(
         List<TemplatedPolicy> templatedPolicies) {
     public static final AclGrants NONE = new AclGrants(List.of(), List.of(), List.of(), List.of());
 
-    /** A policy or role; requests may name it by either. */
+    /** A reference to a policy or role. A request may give either the ID or the name. */
     public record Link(String id, String name) {}
 
     /**
-     * Registers and discovers as one service needs it.
+     * Grants the permissions that a service needs to register itself and to discover other
+     * services.
      *
-     * @param datacenters where it counts; empty for all
+     * @param datacenters the datacenters in which the identity applies, or an empty list for all
      */
     public record ServiceIdentity(
             String serviceName,
             @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> datacenters) {}
 
-    /** Registers one node and discovers services, as its agent needs it. */
+    /** Grants the permissions that an agent needs to register its node and to discover services. */
     public record NodeIdentity(String nodeName, String datacenter) {}
 
     /**
-     * A policy that is made of a template.
+     * A policy that is generated from a template.
      *
-     * @param templateName as {@code builtin/service}
-     * @param datacenters where it counts; empty for all
+     * @param templateName the name of the template, such as {@code builtin/service}
+     * @param datacenters the datacenters in which the policy applies, or an empty list for all
      */
     @JsonIgnoreProperties("TemplateID")
     public record TemplatedPolicy(
@@ -44,6 +45,6 @@ public record AclGrants(
             @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Variables templateVariables,
             @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> datacenters) {}
 
-    /** What a template is filled with. */
+    /** The values that are substituted into a policy template. */
     public record Variables(String name) {}
 }

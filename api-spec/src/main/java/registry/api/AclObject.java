@@ -2,13 +2,13 @@ package registry.api;
 
 /** A token, a policy or a role. */
 public interface AclObject<R extends AclObject<R>> {
-    /** Changes with the content. */
+    /** Returns a hash of the content, which changes whenever the content changes. */
     String hash();
 
     long createIndex();
 
     long modifyIndex();
 
-    /** The same with another hash, created and changed at these indexes. */
+    /** Returns a copy with the given hash, create index and modify index. */
     R stamped(String otherHash, long created, long modified);
 }

@@ -4,10 +4,10 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.List;
 
 /**
- * Rules under a name.
+ * A named set of ACL rules.
  *
- * @param rules as they were written
- * @param datacenters where they count; empty and absent for all
+ * @param rules the source text of the rules, in HCL or JSON
+ * @param datacenters the datacenters in which the policy applies, or an empty list for all
  */
 public record AclPolicy(
         String id,
@@ -19,7 +19,7 @@ public record AclPolicy(
         long createIndex,
         long modifyIndex)
         implements AclObject<AclPolicy> {
-    /** One that counts everywhere, and is not stored yet. */
+    /** Returns a policy that applies in all datacenters and has no hash or indexes yet. */
     public static AclPolicy of(String id, String name, String description, String rules) {
         return new AclPolicy(id, name, description, rules, List.of(), "", 0, 0);
     }

@@ -5,15 +5,17 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * How tokens, policies and roles are copied from the primary datacenter, as the leader knows it.
+ * The status of ACL replication from the primary datacenter, as the leader reports it.
  *
- * @param running whether the leader copies; also while the primary does not answer
- * @param replicatedIndex of the primary; that of policies, roles and tokens alike
- * @param lastSuccess when the copy was last known to be complete; {@link #NEVER} on a new leader,
- *     which knows nothing of before
- * @param secondsAgo how long ago that was by the leader's clock, or how long it leads
- * @param lastError {@link #NEVER} when there was none
- * @param conflicts what is not copied because of what was made here
+ * @param running whether replication is active, even if the primary datacenter is not responding
+ * @param replicatedIndex the index in the primary datacenter up to which policies, roles and tokens
+ *     have been replicated
+ * @param lastSuccess when the replica was last known to be complete, or {@link #NEVER} if the
+ *     current leader has not replicated yet
+ * @param secondsAgo the seconds since {@code lastSuccess} by the leader's clock, or since the
+ *     leader was elected if there has been no success
+ * @param lastError when replication last failed, or {@link #NEVER}
+ * @param conflicts the objects that are not replicated because they conflict with local objects
  */
 public record AclReplication(
         boolean enabled,
@@ -28,10 +30,10 @@ public record AclReplication(
         Instant lastError,
         @JsonInclude(JsonInclude.Include.NON_EMPTY) String lastErrorMessage,
         @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> conflicts) {
-    /** Go's time zero. */
+    /** Go's zero time, which Consul reports for an event that has not happened. */
     public static final Instant NEVER = Instant.parse("0001-01-01T00:00:00Z");
 
-    /** Of a datacenter with tokens of its own. */
+    /** The status in a datacenter that does not replicate ACLs. */
     public static final AclReplication NONE =
             new AclReplication(false, false, "", "", 0, 0, 0, NEVER, 0, NEVER, "", List.of());
 }

@@ -2,7 +2,7 @@ package registry.api;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 
-/** Grants under a name, for many tokens. */
+/** A named set of permissions that many tokens can share. */
 public record AclRole(
         String id,
         String name,
@@ -12,7 +12,7 @@ public record AclRole(
         long createIndex,
         long modifyIndex)
         implements AclObject<AclRole> {
-    /** The same with another ID and other grants. */
+    /** Returns a copy with the given ID and permissions. */
     public AclRole with(String otherId, AclGrants otherGrants) {
         return new AclRole(otherId, name, description, otherGrants, hash, createIndex, modifyIndex);
     }

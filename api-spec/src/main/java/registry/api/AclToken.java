@@ -5,12 +5,13 @@ import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.util.List;
 
 /**
- * A token: who knows its secret may do what it is given.
+ * An ACL token. A request that presents the secret ID has the token's permissions.
  *
- * @param accessorId names it without giving it away
- * @param secretId any text, but a UUID for those made over the API; absent in lists
- * @param local whether it counts in one datacenter only; kept for clients
- * @param expirationTime RFC 3339 text; empty and absent when it does not expire
+ * @param accessorId the public identifier, which does not reveal the secret
+ * @param secretId the secret, which is omitted from lists. It is a UUID if the token was created
+ *     through the API, and may otherwise be any string.
+ * @param local whether the token is valid only in the datacenter that created it
+ * @param expirationTime an RFC 3339 time, or an empty string if the token does not expire
  */
 public record AclToken(
         String accessorId,
@@ -25,7 +26,7 @@ public record AclToken(
         long createIndex,
         long modifyIndex)
         implements AclObject<AclToken> {
-    /** The same with other IDs and times. */
+    /** Returns a copy with the given accessor ID, secret ID, expiration time and creation time. */
     public AclToken with(String accessor, String secret, String expires, String created) {
         return new AclToken(
                 accessor,

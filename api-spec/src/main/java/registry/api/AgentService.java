@@ -7,8 +7,9 @@ import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A service instance as the agent that owns it shows it. {@code contentHash} only in the answer for
- * a single one, {@code proxy} and {@code connect} only where they were given.
+ * A service instance as its own agent reports it. {@code contentHash} is present only in the
+ * response for a single service. {@code proxy} and {@code connect} are present only if the
+ * registration contained them.
  */
 public record AgentService(
         @JsonInclude(JsonInclude.Include.NON_EMPTY) String kind,
@@ -32,7 +33,7 @@ public record AgentService(
         return with(other, contentHash);
     }
 
-    /** The same with another {@code contentHash}; null for none. */
+    /** Returns a copy with the given content hash, or without one if the argument is null. */
     public AgentService withHash(@Nullable String other) {
         return with(tags, other);
     }

@@ -4,31 +4,32 @@ import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Why a request was not done. Servers and agents throw it; the HTTP API and the command line make a
- * status of it. The user reads its message, which is Consul's text where clients may match it.
+ * The failure of a request. Servers and agents throw this exception, the HTTP API maps it to a
+ * status code, and the CLI to an exit code. The message is shown to the user. Where clients may
+ * match on the message, it is the same as Consul's.
  */
 public final class ApiException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    /** The kind of a refusal. {@link #httpStatus} is its HTTP status. */
+    /** The category of an error, which determines its HTTP status and whether it can be retried. */
     public enum Kind {
         BAD_REQUEST(400),
-        /** Access control is off. */
+        /** The request requires ACLs, which are disabled. */
         ACL_DISABLED(401),
         FORBIDDEN(403),
         NOT_FOUND(404),
-        /** The client sends its request too slowly. */
+        /** The client sent its request too slowly. */
         SLOW(408),
         TOO_LARGE(413),
-        /** A semantic refusal that Consul answers with 500; its text is part of the contract. */
+        /** A well-formed request was rejected. Consul reports these errors with status 500. */
         REFUSED(500),
         NO_LEADER(500),
-        /** No server of another datacenter answers, and has not for a while. */
+        /** No server of the target datacenter has responded recently. */
         UNREACHABLE(500),
-        /** Back-pressure: the queue before the log is full; try again later. */
+        /** Backpressure: the server's queue is full. The client should retry later. */
         OVERLOADED(503),
         TIMEOUT(500),
-        /** A write may have been applied, or not. */
+        /** The outcome of a write is unknown. The write may or may not have been applied. */
         UNKNOWN(500),
         /** An earlier attempt of a write was applied, but its result was not kept. */
         RESULT_LOST(500),
@@ -44,10 +45,7 @@ public final class ApiException extends RuntimeException {
             return httpStatus;
         }
 
-        /**
-         * Returns whether this error tells the caller that the request was examined and had no
-         * effect.
-         */
+        /** Returns whether this error means that the request was examined and had no effect. */
         public boolean isRejection() {
             return switch (this) {
                 case BAD_REQUEST, ACL_DISABLED, FORBIDDEN, NOT_FOUND, TOO_LARGE, REFUSED -> true;
@@ -69,7 +67,10 @@ public final class ApiException extends RuntimeException {
     }
 
     /**
-     * @param values what {@link String#format} puts into the message, if there are any
+     * Returns a {@code BAD_REQUEST} error.
+     *
+     * @param values the arguments of {@link String#format}. Without arguments, the message is used
+     *     as is.
      */
     public static ApiException badRequest(String message, @Nullable Object... values) {
         return of(Kind.BAD_REQUEST, message, values);
@@ -87,17 +88,20 @@ public final class ApiException extends RuntimeException {
         return new ApiException(Kind.NOT_FOUND, message);
     }
 
-    /** The answer while no server leads. Source: Consul 1.9.8. */
+    /** Returns the error for a cluster without a leader. The message is that of Consul 1.9.8. */
     public static ApiException noLeader() {
         return new ApiException(Kind.NO_LEADER, "No cluster leader");
     }
 
-    /** The answer to whoever names a datacenter that is not known. */
+    /** Returns the error for a request to an unknown datacenter. */
     public static ApiException noPathToDatacenter() {
         return refused("No path to datacenter");
     }
 
-    /** What made a task fail, if that is one of these; else INTERNAL with its text. */
+    /**
+     * Returns the cause of a failed task if it is an {@code ApiException}, or else an {@code
+     * INTERNAL} error that wraps the failure.
+     */
     public static ApiException of(ExecutionException failed) {
         return failed.getCause() instanceof ApiException known
                 ? known
@@ -108,7 +112,7 @@ public final class ApiException extends RuntimeException {
         return kind;
     }
 
-    /** The message, never null. */
+    /** Returns the message, or the name of the kind if there is no message. */
     public String text() {
         String message = getMessage();
         return message == null ? kind.name() : message;

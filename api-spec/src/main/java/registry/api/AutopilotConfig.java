@@ -3,16 +3,17 @@ package registry.api;
 import java.time.Duration;
 
 /**
- * What the servers may do by themselves to their Raft group. The last three members before the
- * indexes are stored and shown, and have no effect. Source:
- * developer.hashicorp.com/consul/api-docs/operator/autopilot
+ * The settings with which Autopilot manages the Raft configuration. {@code redundancyZoneTag},
+ * {@code disableUpgradeMigration} and {@code upgradeVersionTag} are stored and returned, but have
+ * no effect. See developer.hashicorp.com/consul/api-docs/operator/autopilot.
  *
- * @param cleanupDeadServers remove a voter that has been dead for long
- * @param lastContactThreshold a server whose last contact is older is unhealthy
- * @param maxTrailingLogs a server that is more entries behind is unhealthy
- * @param minQuorum never remove a voter when fewer would remain
- * @param serverStabilizationTime how long a new server must have caught up before it votes, and a
- *     voter been silent before it is removed
+ * @param cleanupDeadServers whether failed voters are removed automatically
+ * @param lastContactThreshold the longest time without contact to the leader before a server is
+ *     unhealthy
+ * @param maxTrailingLogs the most log entries that a healthy server may lag behind the leader
+ * @param minQuorum the number of voters below which no voter is removed automatically
+ * @param serverStabilizationTime how long a new server must be caught up before it becomes a voter,
+ *     and how long a voter must be unresponsive before it is removed
  */
 public record AutopilotConfig(
         boolean cleanupDeadServers,

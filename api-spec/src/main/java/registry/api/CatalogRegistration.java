@@ -9,8 +9,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The body of {@code PUT /v1/catalog/register}: a node and, in the same atomic step, one instance
- * and any checks. Missing text is the empty string; the indexes inside are ignored.
+ * The body of {@code PUT /v1/catalog/register}, which atomically registers a node, at most one
+ * service instance and any number of checks. Missing strings are empty. Indexes in the service and
+ * the checks are ignored.
  */
 @JsonIgnoreProperties({"Token", "WriteRequest", "CreateIndex", "ModifyIndex"})
 public record CatalogRegistration(
@@ -24,7 +25,7 @@ public record CatalogRegistration(
         @Nullable NodeService service,
         List<HealthCheck> checks,
         boolean skipNodeUpdate) {
-    /** Registers a service and checks on a node as it is described, with all its data. */
+    /** Returns a registration of the service and checks that carries all fields of {@code node}. */
     public static CatalogRegistration on(
             Node node, @Nullable NodeService service, List<HealthCheck> checks, boolean skipNode) {
         return new CatalogRegistration(
@@ -41,9 +42,9 @@ public record CatalogRegistration(
     }
 
     /**
-     * The node that is registered, without indexes.
+     * Returns the node that this request registers, with indexes of 0.
      *
-     * @param otherwise its datacenter if the registration has none
+     * @param defaultDatacenter the datacenter to use if the registration names none
      */
     public Node toNode(String otherwise) {
         return new Node(
@@ -58,7 +59,7 @@ public record CatalogRegistration(
                 0);
     }
 
-    /** The same with one more check. */
+    /** Returns a copy with one more check. */
     public CatalogRegistration with(HealthCheck check) {
         return new CatalogRegistration(
                 datacenter,

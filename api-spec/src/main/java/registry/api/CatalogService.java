@@ -7,7 +7,10 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** One row of {@code /v1/catalog/service/NAME}: an instance joined with its node. */
+/**
+ * An element of the response of {@code GET /v1/catalog/service/NAME}: a service instance joined
+ * with its node.
+ */
 public record CatalogService(
         String id,
         String node,
@@ -33,7 +36,7 @@ public record CatalogService(
         long createIndex,
         long modifyIndex) {
 
-    /** The join of an instance with the node that carries it. */
+    /** Joins a service instance with the node on which it is registered. */
     public static CatalogService of(Node node, NodeService service) {
         return new CatalogService(
                 node.id(),

@@ -4,14 +4,15 @@ import java.time.Instant;
 import registry.api.json.Strings;
 
 /**
- * A change in the health of the cluster: of a check, or of a service instance that was registered
- * or deregistered, whose {@code checkId} is empty. The check serfHealth stands for its node.
+ * An entry of the health history: the status change of a check, or the registration or
+ * deregistration of a service instance. For an instance, {@code checkId} is empty. A change of the
+ * {@code serfHealth} check means that the node failed or recovered.
  *
- * @param id unique; later changes have larger ones
- * @param time by the clock of the agent that saw it
- * @param from status before, empty when it was not there
- * @param to status after, empty when it is gone
- * @param output first line of the output that came with it; of a maintenance its reason
+ * @param id a unique ID that sorts in chronological order
+ * @param time when the change happened, by the clock of the agent that observed it
+ * @param from the previous status, or an empty string if the check or instance is new
+ * @param to the new status, or an empty string if the check or instance was removed
+ * @param output the first line of the check's output, or the reason for maintenance
  */
 public record HealthChange(
         String id,
@@ -29,7 +30,10 @@ public record HealthChange(
 
     private static final int MAX_OUTPUT = 256;
 
-    /** As much of an output as a history keeps: the first line, at most 256 characters. */
+    /**
+     * Returns the part of a check's output that the history keeps: the first line, truncated to 256
+     * characters.
+     */
     public static String firstLine(String output) {
         String line = output.lines().findFirst().orElse("");
         return Strings.truncate(line, MAX_OUTPUT);

@@ -8,12 +8,15 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A check and its present result, bound to a node and, when {@code serviceId} is not empty, to one
- * of its instances. Source: developer.hashicorp.com/consul/api-docs/health
+ * A health check and its current result. The check belongs to a node or, if {@code serviceId} is
+ * not empty, to a service instance on that node. See
+ * developer.hashicorp.com/consul/api-docs/health.
  *
- * @param since when it got its status, by the clock of the agent that saw it; null when nobody told
- * @param interval between two runs, as Go's text; empty for a check that does not run by itself
- * @param timeout of a run, as Go's text; empty for the default
+ * @param since when the check entered its status, by the clock of the agent that ran it, or null if
+ *     unknown
+ * @param interval the time between runs as a Go duration, or an empty string if the check does not
+ *     run periodically
+ * @param timeout the timeout of a run as a Go duration, or an empty string for the default
  */
 public record HealthCheck(
         String node,
@@ -36,7 +39,7 @@ public record HealthCheck(
     public static final String WARNING = "warning";
     public static final String CRITICAL = "critical";
 
-    /** The node's own liveness, kept by the leader for each gossip member. */
+    /** The ID of the node liveness check, which the leader maintains for each gossip member. */
     public static final String SERF_HEALTH = "serfHealth";
 
     public static final String NODE_MAINTENANCE = "_node_maintenance";
@@ -46,7 +49,10 @@ public record HealthCheck(
         definition = definition == null ? HealthCheckDefinition.NONE : definition;
     }
 
-    /** Whether it stands for maintenance of the node or of an instance; its notes say why. */
+    /**
+     * Returns whether this check represents maintenance mode of a node or an instance. The reason
+     * is in {@code notes}.
+     */
     @JsonIgnore
     public boolean isMaintenance() {
         return isMaintenance(checkId);
@@ -56,21 +62,23 @@ public record HealthCheck(
         return checkId.equals(NODE_MAINTENANCE) || checkId.startsWith(SERVICE_MAINTENANCE_PREFIX);
     }
 
-    /** A check with the members that {@code members} sets; text is empty otherwise. */
+    /**
+     * Returns a check with the fields that {@code initializer} sets. All other fields are empty.
+     */
     public static HealthCheck of(Consumer<Builder> members) {
         var builder = new Builder();
         members.accept(builder);
         return builder.build();
     }
 
-    /** This check with the members that {@code changes} sets. */
+    /** Returns a copy with the fields that {@code changes} sets. */
     public HealthCheck with(Consumer<Builder> changes) {
         var builder = new Builder(this);
         changes.accept(builder);
         return builder.build();
     }
 
-    /** The members of a check while it is made. */
+    /** The mutable fields of a check that is being built. */
     public static final class Builder {
         public String node = "";
         public String checkId = "";

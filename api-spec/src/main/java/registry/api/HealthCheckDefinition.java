@@ -10,8 +10,9 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.IgnoresUnknownFields;
 
 /**
- * How an external monitor is to run a catalogue check; servers only store it. Only members that are
- * set are written, durations as Go text. Source: developer.hashicorp.com/consul/api-docs/catalog
+ * Describes how an external monitor runs a check that was registered in the catalog. Servers store
+ * the definition but do not run the check. Unset fields are omitted from the JSON. See
+ * developer.hashicorp.com/consul/api-docs/catalog.
  */
 @IgnoresUnknownFields
 @JsonInclude(JsonInclude.Include.NON_DEFAULT)

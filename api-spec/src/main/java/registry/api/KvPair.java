@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.UnsignedLongJson;
 
 /**
- * A key and its value; {@code value} is null when empty, {@code flags} an unsigned 64-bit number.
+ * An entry of the key-value store. {@code value} is null if the value is empty. {@code flags} is an
+ * unsigned 64-bit number.
  */
 @JsonSerialize(using = KvPair.Writer.class)
 public record KvPair(
@@ -25,12 +26,15 @@ public record KvPair(
         return new KvPair(lockIndex, key, flags, null, session, createIndex, modifyIndex);
     }
 
-    /** The same without a session that holds it, changed at this index. */
+    /** Returns a copy that is not locked by a session and has the given modify index. */
     public KvPair released(long modified) {
         return new KvPair(lockIndex, key, flags, value, null, createIndex, modified);
     }
 
-    /** By reflection it takes twice as long, and a tree may have thousands. */
+    /**
+     * A hand-written serializer. It is twice as fast as reflection, which matters for recursive
+     * reads of thousands of keys.
+     */
     static final class Writer extends JsonSerializer<KvPair> {
         @Override
         public void serialize(KvPair pair, JsonGenerator out, SerializerProvider provider)

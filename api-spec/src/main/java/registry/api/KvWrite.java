@@ -3,8 +3,10 @@ package registry.api;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One change of the key-value store. {@code index} is the ModifyIndex that the CAS verbs compare
- * with (0: the key must not exist); {@code session} belongs to LOCK and UNLOCK.
+ * A write to the key-value store.
+ *
+ * @param index the modify index that the check-and-set verbs expect, or 0 if the key must not exist
+ * @param session the ID of the session for {@code LOCK} and {@code UNLOCK}
  */
 public record KvWrite(
         Verb verb,

@@ -1,4 +1,4 @@
 package registry.api;
 
-/** Where a node or an instance runs, in the words of its cloud; either may be empty. */
+/** The cloud region and zone in which a node or instance runs. Either may be empty. */
 public record Locality(String region, String zone) {}

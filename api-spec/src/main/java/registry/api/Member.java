@@ -3,8 +3,8 @@ package registry.api;
 import java.util.SortedMap;
 
 /**
- * A gossip member. {@code status}: 0 none, 1 alive, 2 leaving, 3 left, 4 failed. Source: Consul
- * 1.9.8.
+ * A gossip member, as {@code GET /v1/agent/members} returns it in Consul 1.9.8. {@code status} is 0
+ * (none), 1 (alive), 2 (leaving), 3 (left) or 4 (failed).
  */
 public record Member(
         String name,
@@ -22,7 +22,7 @@ public record Member(
     public static final int LEFT = 3;
     public static final int FAILED = 4;
 
-    /** One that speaks what Consul 1.9.8 does. */
+    /** Returns a member that reports the protocol versions of Consul 1.9.8. */
     public static Member of(
             String name, String addr, int port, SortedMap<String, String> tags, int status) {
         return new Member(name, addr, port, tags, status, 1, 5, 2, 2, 5, 4);

@@ -8,9 +8,9 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
 
 /**
- * {@code Proxy} and {@code Connect} of a service. Nothing here reads them: they are given back as
- * they came, without the members that nobody has set. Clients of Consul expect {@code
- * {"MeshGateway":{},"Expose":{}}} and {@code {}} of a service that is in no mesh.
+ * Normalizes the {@code Proxy} and {@code Connect} fields of a service. The registry has no service
+ * mesh, so it returns these settings as they were registered, without unset fields. For a service
+ * outside a mesh, Consul clients expect {@code {"MeshGateway":{},"Expose":{}}} and {@code {}}.
  */
 final class MeshSettings {
     static final JsonNode NO_PROXY = with(object(), "MeshGateway", object(), "Expose", object());

@@ -5,8 +5,8 @@ import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A node of the catalogue. {@code id} is a UUID or empty; maps are null when the registration had
- * none. Source: developer.hashicorp.com/consul/api-docs/catalog
+ * A node in the catalog. {@code id} is a UUID or empty. A map is null if the registration did not
+ * contain it. See developer.hashicorp.com/consul/api-docs/catalog.
  */
 public record Node(
         String id,

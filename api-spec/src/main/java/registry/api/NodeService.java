@@ -9,12 +9,13 @@ import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A service instance as its node carries it; {@code meta} is null when it has none.
+ * A service instance on a node. {@code socketPath}, {@code locality}, {@code proxy} and {@code
+ * connect} are stored and returned for compatibility with Consul.
  *
- * @param kind of a part of a service mesh, as {@code connect-proxy}; empty for a plain service
- * @param socketPath of the socket that it listens on, on its own machine; only kept, as is {@code
- *     locality}
- * @param proxy settings of a mesh that are only kept, as is {@code connect}
+ * @param kind the role in a service mesh, such as {@code connect-proxy}, or an empty string for an
+ *     ordinary service
+ * @param meta the metadata, or null if there is none
+ * @param socketPath the path of the Unix socket on which the instance listens
  */
 @JsonIgnoreProperties({"ContentHash", "Datacenter"})
 public record NodeService(
@@ -41,7 +42,7 @@ public record NodeService(
         connect = MeshSettings.connect(connect);
     }
 
-    /** A plain one at its node's address. */
+    /** Returns an ordinary instance that uses the address of its node. */
     public static NodeService of(
             String id,
             String service,

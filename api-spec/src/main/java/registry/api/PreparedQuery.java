@@ -7,10 +7,12 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A search for healthy instances, stored under an ID and a name and executed over HTTP and DNS.
+ * A stored query for healthy service instances, which can be executed by ID or name over HTTP and
+ * DNS.
  *
- * @param session the query is deleted when it ends; empty for none
- * @param token the token it is executed with; empty for that of the client
+ * @param session the session whose invalidation deletes the query, or an empty string
+ * @param token the ACL token with which the query is executed, or an empty string to use the
+ *     caller's token
  */
 public record PreparedQuery(
         String id,
@@ -23,10 +25,11 @@ public record PreparedQuery(
         long createIndex,
         long modifyIndex) {
     /**
-     * How one query serves many names.
+     * The settings that let one query match many names.
      *
-     * @param type {@link #NAME_PREFIX_MATCH}, or empty for a query that is not a template
-     * @param regexp in RE2's syntax; {@code ${match(N)}} is its group N; empty for none
+     * @param type {@link #NAME_PREFIX_MATCH}, or an empty string if the query is not a template
+     * @param regexp an optional RE2 expression that is applied to the name; {@code ${match(N)}}
+     *     expands to its group N
      */
     public record Template(String type, String regexp, boolean removeEmptyTags) {
         public static final String NAME_PREFIX_MATCH = "name_prefix_match";
@@ -34,12 +37,13 @@ public record PreparedQuery(
     }
 
     /**
-     * Which instances are wanted.
+     * The criteria that select the instances.
      *
-     * @param ignoreCheckIds checks that do not count
-     * @param near the node whose nearest come first, {@code _agent} or {@code _ip}; empty for any
-     *     order
-     * @param tags all of them, but none of those behind a {@code !}
+     * @param ignoreCheckIds the checks that are ignored when the health of an instance is evaluated
+     * @param near a node name, {@code _agent} or {@code _ip} to sort by proximity to that node, or
+     *     an empty string for no particular order
+     * @param tags the tags that an instance must have. A tag with the prefix {@code !} must be
+     *     absent.
      */
     public record ServiceQuery(
             String service,
@@ -59,7 +63,7 @@ public record PreparedQuery(
         }
     }
 
-    /** Where else to look when there is no instance here. */
+    /** The datacenters to query if the local datacenter has no healthy instance. */
     public record Failover(
             int nearestN,
             @Nullable List<String> datacenters,
@@ -67,13 +71,14 @@ public record PreparedQuery(
         public static final Failover NONE = new Failover(0, null, null);
     }
 
-    /** One place to look in, as clients since Consul 1.13 name it. */
+    /** A failover datacenter, in the form that Consul 1.13 introduced. */
     public record FailoverTarget(String datacenter) {}
 
     /**
-     * What DNS does with the answer.
+     * The DNS settings of a query.
      *
-     * @param ttl Go's text; empty for the service's own
+     * @param ttl the TTL of the records as a Go duration, or an empty string to use the service's
+     *     TTL
      */
     public record Dns(String ttl) {
         public static final Dns NONE = new Dns("");
@@ -95,7 +100,7 @@ public record PreparedQuery(
                 id, name, session, other, template, service, dns, createIndex, modifyIndex);
     }
 
-    /** The same for other instances. */
+    /** Returns a copy with other selection criteria. */
     public PreparedQuery withService(ServiceQuery other) {
         return new PreparedQuery(
                 id, name, session, token, template, other, dns, createIndex, modifyIndex);
@@ -106,7 +111,7 @@ public record PreparedQuery(
                 id, name, session, token, template, service, dns, created, modified);
     }
 
-    /** Whether it stands for all names that begin with its own. */
+    /** Returns whether the query matches all names that start with its own name. */
     @JsonIgnore
     public boolean isTemplate() {
         return !template.type.isEmpty();

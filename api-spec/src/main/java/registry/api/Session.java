@@ -4,12 +4,14 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A session, which may hold locks, and what ends it.
+ * A session, which can hold locks until it is invalidated.
  *
- * @param lockDelay in nanoseconds
- * @param behavior {@link #RELEASE} or {@link #DELETE}: what happens to its keys when it ends
- * @param ttl as its creator wrote it; empty for no limit
- * @param nodeChecks IDs of checks of the node that end it when they turn critical or are removed
+ * @param lockDelay how long released locks cannot be acquired after an invalidation, in nanoseconds
+ * @param behavior {@link #RELEASE} or {@link #DELETE}, which is applied to the locked keys on
+ *     invalidation
+ * @param ttl the TTL as the client wrote it, or an empty string if the session does not expire
+ * @param nodeChecks the IDs of the node checks that invalidate the session when they become
+ *     critical or are removed
  */
 public record Session(
         String id,
@@ -25,7 +27,7 @@ public record Session(
     public static final String RELEASE = "release";
     public static final String DELETE = "delete";
 
-    /** A check of an instance, by its id. */
+    /** A reference to a check of a service instance. */
     public record ServiceCheck(String id, String namespace) {}
 
     public Session {

@@ -10,18 +10,24 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.UnsignedLongJson;
 
-/** Steps that are done all or none. Source: developer.hashicorp.com/consul/api-docs/txn */
+/**
+ * A list of operations that are applied atomically. See
+ * developer.hashicorp.com/consul/api-docs/txn.
+ */
 public record Txn(List<Op> ops) {
     public Txn {
         ops = List.copyOf(ops);
     }
 
-    /** Whether any step changes anything; if none does, the transaction is a read. */
+    /** Returns whether any operation is a write. Otherwise the transaction is read-only. */
     public boolean writes() {
         return ops.stream().anyMatch(Op::writes);
     }
 
-    /** One step: at most one member is set; one without does nothing. */
+    /**
+     * An operation of a transaction. Normally one field is set. An operation without fields has no
+     * effect.
+     */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Op(
             @JsonProperty("KV") @Nullable Kv kv,
@@ -53,8 +59,9 @@ public record Txn(List<Op> ops) {
     /**
      * An operation on a key.
      *
-     * @param verb in Consul's spelling, such as {@code delete-tree}; not checked here
-     * @param index for the verbs that compare the ModifyIndex
+     * @param verb the verb as Consul spells it, such as {@code delete-tree}; this record does not
+     *     validate it
+     * @param index the modify index that the check-and-set verbs expect
      */
     public record Kv(
             String verb,
@@ -68,7 +75,7 @@ public record Txn(List<Op> ops) {
                     long index,
             String session) {}
 
-    /** What is done with a node; verbs that compare do so with its ModifyIndex. */
+    /** An operation on a node. The check-and-set verbs compare the node's modify index. */
     public record OfNode(String verb, Node node) {
         public OfNode {
             Objects.requireNonNull(node, "Node is missing");
@@ -76,9 +83,10 @@ public record Txn(List<Op> ops) {
     }
 
     /**
-     * What is done with an instance; verbs that compare do so with its ModifyIndex.
+     * An operation on a service instance. The check-and-set verbs compare the instance's modify
+     * index.
      *
-     * @param node the name of the node that carries it
+     * @param node the name of the instance's node
      */
     public record OfService(String verb, String node, NodeService service) {
         public OfService {
@@ -86,7 +94,7 @@ public record Txn(List<Op> ops) {
         }
     }
 
-    /** What is done with a check; verbs that compare do so with its ModifyIndex. */
+    /** An operation on a check. The check-and-set verbs compare the check's modify index. */
     public record OfCheck(String verb, HealthCheck check) {
         public OfCheck {
             Objects.requireNonNull(check, "Check is missing");

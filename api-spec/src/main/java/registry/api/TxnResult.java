@@ -11,10 +11,10 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
 
 /**
- * What became of a transaction: one of the two is null.
+ * The outcome of a transaction. Exactly one of the two fields is null.
  *
- * @param results what the steps have read or written, in their order; looked up each time that
- *     somebody iterates, since they may read a large tree many times
+ * @param results the objects that the operations read or wrote, in order. They are looked up on
+ *     each iteration, because a transaction can read a large tree many times.
  */
 public record TxnResult(@Nullable Iterable<Row> results, @Nullable List<Failure> errors) {
     @JsonInclude(JsonInclude.Include.NON_NULL)
@@ -50,7 +50,10 @@ public record TxnResult(@Nullable Iterable<Row> results, @Nullable List<Failure>
         }
     }
 
-    /** Only here, and for user interfaces, Consul writes null for absent tags. */
+    /**
+     * Writes an empty list of tags as null, as Consul does in transaction results and in the UI
+     * endpoints.
+     */
     public static final class NullTags extends StdConverter<Object, JsonNode> {
         @Override
         public JsonNode convert(Object row) {
@@ -64,7 +67,7 @@ public record TxnResult(@Nullable Iterable<Row> results, @Nullable List<Failure>
         }
     }
 
-    /** Which step can't be done, counted from 0, and why. */
+    /** The zero-based position of a failed operation, and the reason for the failure. */
     public record Failure(int opIndex, String what) {}
 
     public static TxnResult done(Iterable<Row> results) {

@@ -1,13 +1,16 @@
 package registry.api;
 
 /**
- * DNS and load-balancing weights of an instance while it passes and while it warns; 1 and 1 by
- * default.
+ * The DNS and load-balancing weights of an instance in the passing and warning states. Both default
+ * to 1.
  */
 public record Weights(int passing, int warning) {
     public static final Weights DEFAULT = new Weights(1, 1);
 
-    /** Others count as absent in the catalogue. */
+    /**
+     * Returns whether the weights are in range. The catalog replaces invalid weights with the
+     * defaults.
+     */
     boolean isValid() {
         return passing >= 1 && warning >= 0 && Math.max(passing, warning) <= 65535;
     }

@@ -1,4 +1,4 @@
-/** The contract of the HTTP API: its records, as Consul documents them. */
+/** The records of the HTTP API, which follow Consul's API documentation. */
 @NullMarked
 package registry.api;
 

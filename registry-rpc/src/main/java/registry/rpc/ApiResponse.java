@@ -14,14 +14,14 @@ import registry.api.ApiException;
 import registry.common.util.ByteArrays;
 
 /**
- * The answer to a request.
+ * The response to an API request.
  *
- * @param contentType null for an answer without content
- * @param body never changed after; may be shared by many answers
- * @param headers its own lines, beside those that all answers have
- * @param content what a large answer has instead of {@code body}; null for others. Taken once, on a
- *     thread that may wait
- * @param known what the server that was asked knows beside
+ * @param contentType the media type, or null if the response has no body
+ * @param body the body, which may be shared between responses and must not be modified
+ * @param headers the headers specific to this response, in addition to the standard ones
+ * @param content a streaming body that replaces {@code body} in a large response, or null. Write it
+ *     once, on a thread that may block.
+ * @param queryMeta the query metadata reported by the server
  */
 public record ApiResponse(
         int status,
@@ -31,13 +31,13 @@ public record ApiResponse(
         @Nullable StreamingBody content,
         QueryMeta known) {
     /**
-     * What a server knows beside an answer.
+     * The metadata that a server reports with a query result.
      *
-     * @param filtered whether the caller may not see all that belongs to it
-     * @param index value of {@code X-Consul-Index}, at least 1; 0 after a write
-     * @param leader whether it knows one
-     * @param lastContactMillis age of a stale answer: time since this server's last contact with
-     *     the leader; 0 on the leader
+     * @param filtered whether ACLs may have hidden part of the result
+     * @param index the value of {@code X-Consul-Index}: at least 1 for a query, and 0 for a write
+     * @param leader whether the server knows a leader
+     * @param lastContactMillis the time since the server was last known to be up to date with the
+     *     leader; 0 on the leader
      */
     public record QueryMeta(boolean filtered, long index, boolean leader, long lastContactMillis) {
         static final QueryMeta NOTHING = new QueryMeta(false, 0, true, 0);
@@ -48,23 +48,26 @@ public record ApiResponse(
 
     private static final Header NOSNIFF = new Header("X-Content-Type-Options", "nosniff");
 
-    /** JSON that is written already. */
+    /** Returns a 200 response with a body that is already encoded as JSON. */
     public static ApiResponse json(byte[] json) {
         return new ApiResponse(200, JSON, json, List.of(), null, QueryMeta.NOTHING);
     }
 
-    /** What knows the form in which a request wants its JSON. */
+    /** A JSON encoder that uses the formatting that a request specifies. */
     @FunctionalInterface
     public interface JsonFormat {
         byte[] json(@Nullable Object value);
     }
 
-    /** {@code value} as JSON, indented if the request has {@code pretty}. */
+    /**
+     * Returns a 200 response with {@code value} as JSON, indented if the request has {@code
+     * ?pretty}.
+     */
     public static ApiResponse json(JsonFormat request, @Nullable Object value) {
         return json(request.json(value));
     }
 
-    /** A message for people. */
+    /** Returns a plain text response. */
     public static ApiResponse text(int status, String message) {
         return new ApiResponse(
                 status,
@@ -87,7 +90,12 @@ public record ApiResponse(
                 : answer;
     }
 
-    /** Whether a header such as {@code Accept} names a form, and not with the quality 0. */
+    /**
+     * Returns whether a header such as {@code Accept} lists a value without {@code q=0}.
+     *
+     * @param header the header's value, or null if it is absent
+     * @param value the media type or encoding, in lowercase
+     */
     public static boolean isAccepted(@Nullable String header, String form) {
         if (header == null || !header.toLowerCase(Locale.ROOT).contains(form)) {
             return false;
@@ -111,7 +119,7 @@ public record ApiResponse(
         return new ApiResponse(status, contentType, body, more, content, known);
     }
 
-    /** The same with a body that is made while the client takes it. */
+    /** Returns a copy with a streaming body. */
     public ApiResponse withContent(StreamingBody other) {
         return new ApiResponse(status, contentType, ByteArrays.NONE, headers, other, known);
     }
@@ -136,7 +144,7 @@ public record ApiResponse(
         return with(new QueryMeta(known.filtered, other, known.leader, known.lastContactMillis));
     }
 
-    /** False for an absent key, or a prefix without keys. */
+    /** Returns false if the status is 404, as for a missing key or a prefix without keys. */
     public boolean found() {
         return status != 404;
     }
@@ -149,7 +157,10 @@ public record ApiResponse(
         return known.lastContactMillis;
     }
 
-    /** The same with its body in memory, unless that has more than {@code most} bytes. */
+    /**
+     * Returns a copy whose streaming body has been read into memory. Returns this response if it
+     * has no streaming body or the body exceeds {@code maxBytes}.
+     */
     public ApiResponse whole(int most) {
         if (content == null) {
             return this;
@@ -173,7 +184,7 @@ public record ApiResponse(
         private static final long serialVersionUID = 1L;
     }
 
-    /** Writes the body, which may be made meanwhile. */
+    /** Writes the body. A streaming body is generated during this call. */
     public void writeTo(OutputStream out) throws IOException {
         if (content == null) {
             out.write(body);

@@ -12,11 +12,16 @@ import registry.api.ApiException;
 import registry.common.limit.ClientQuota;
 
 /**
- * Hands a content over to a client that asks for one piece after the other. Whoever writes is one
- * piece ahead and waits for the client, but not for ever: the content holds a state.
+ * A handoff between the thread that generates a streaming body and an RPC client that fetches it
+ * one chunk at a time. The writer stays one chunk ahead of the client, which provides backpressure.
+ * It times out after two minutes without a fetch, because the body keeps a version of the state in
+ * memory.
  */
 public final class ChunkWriter {
-    /** Bytes; none, and not the last: ask again. */
+    /**
+     * A part of the body. An empty chunk that is not the last means that the client should fetch
+     * again.
+     */
     public record Piece(byte[] bytes, boolean last) {}
 
     private static final long WAIT_SECONDS = 5;
@@ -28,15 +33,15 @@ public final class ChunkWriter {
     private volatile @Nullable Exception failure;
 
     /**
-     * Returns when the client has all of it, or knows that it gets no more, or has gone.
+     * Generates the body and passes it to {@link #read} in chunks. Blocks until the client has
+     * fetched the last chunk, an error occurs, or the wait for the client times out.
      *
-     * @param client to tell who has how many
+     * @param client the key for the per-client quota
      */
     public void write(Object client, StreamingBody content) {
         Piece end = new Piece(new byte[0], true);
         try {
-            // Taken by the first question: an answer that nobody fetches leaves its place to
-            // others.
+            // Wait for the first fetch, so that a response that is never fetched uses no quota.
             add(NOTHING);
             try (var _ = ClientQuota.RPC_ANSWERS.take(client, 1)) {
                 var out = new BufferedOutputStream(new Pieces(), PIECE_BYTES);
@@ -60,11 +65,11 @@ public final class ChunkWriter {
     private void add(Piece next) throws IOException {
         try {
             if (!written.offer(next, CLIENT_SECONDS, TimeUnit.SECONDS)) {
-                throw new IOException("the client has stopped reading");
+                throw new IOException("timed out waiting for the client to fetch the next chunk");
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new InterruptedIOException("ended, since others need its memory");
+            throw new InterruptedIOException("response aborted to free memory for other requests");
         }
     }
 
@@ -81,9 +86,10 @@ public final class ChunkWriter {
     }
 
     /**
-     * The next piece.
+     * Returns the next chunk, or an empty chunk if none is ready within five seconds.
      *
-     * @throws ApiException as the content did
+     * @throws ApiException if generating the body failed with that exception
+     * @throws IOException if generating the body failed for another reason
      */
     public Piece read() throws IOException, InterruptedException {
         Piece ready = failure == null ? written.poll(WAIT_SECONDS, TimeUnit.SECONDS) : null;

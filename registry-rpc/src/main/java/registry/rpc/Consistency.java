@@ -1,11 +1,13 @@
 package registry.rpc;
 
-/** How fresh an answer has to be. Source: Consul 1.9.8. */
+/** The consistency mode of a query, as in Consul 1.9.8. */
 public enum Consistency {
-    /** The leader's state, while a quorum answers it. */
+    /** The leader serves the query, provided that it has recently heard from a quorum. */
     DEFAULT,
-    /** The leader proves its leadership to a quorum first: linearizable. */
+    /**
+     * The leader first confirms its leadership with a quorum, which makes the query linearizable.
+     */
     CONSISTENT,
-    /** The state of any server, with its age. */
+    /** Any server may serve the query, and reports the age of its state. */
     STALE
 }

@@ -1,6 +1,6 @@
 package registry.rpc;
 
-/** What authorizes a {@link ServerRequest}. */
+/** The credential that authorizes a {@link ServerRequest}. */
 public sealed interface Credential {
     /** Returns the secret to send to another process, or "" for the anonymous token. */
     String secret();
@@ -18,8 +18,8 @@ public sealed interface Credential {
     }
 
     /**
-     * The authority of the server in this process, which has every permission. It has no encoding
-     * on the wire: a request that leaves the process arrives with the anonymous token.
+     * The credential of the server in this process, which has all permissions. It cannot be sent
+     * over the network: a request that leaves the process uses the anonymous token instead.
      */
     enum ServerAuthority implements Credential {
         INSTANCE;

@@ -4,25 +4,30 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 
-/** The other datacenters that a server can ask; none by default. */
+/**
+ * The remote datacenters that a server can send requests to. The default implementation has none.
+ */
 public interface Datacenters {
     Datacenters NONE = new Datacenters() {};
 
     /**
-     * Sends requests to the servers of a datacenter.
+     * Returns a client for the servers of a datacenter.
      *
-     * @throws ApiException REFUSED when none of that name is known
+     * @throws ApiException if the datacenter is unknown
      */
     default RetryingServerClient in(String datacenter) {
         throw ApiException.noPathToDatacenter();
     }
 
-    /** Why there may be others than {@link #names}; null when all were found. */
+    /**
+     * Returns the error that explains why {@link #names} may be incomplete, or null if it is
+     * complete.
+     */
     default @Nullable ApiException missing() {
         return null;
     }
 
-    /** The nearest first. */
+    /** Returns the names of the remote datacenters, nearest first. */
     default List<String> names() {
         return List.of();
     }

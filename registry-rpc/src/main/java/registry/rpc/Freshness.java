@@ -1,7 +1,5 @@
 package registry.rpc;
 
-
-
 /** The suitability of a server's state for stale reads, ordered from best to worst. */
 public enum Freshness {
     /** The state is at most a few seconds behind the leader's. */
@@ -15,7 +13,7 @@ public enum Freshness {
 
     private static final long MAX_CURRENT_AGE_MILLIS = 3_000;
 
-    /** The time since the last contact on a server that has never caught up with a leader. */
+    /** The last contact value of a server that has never caught up with a leader. */
     public static final long NEVER = Long.MAX_VALUE;
 
     /** Classifies the time since a server was last known to be up to date with its leader. */

@@ -1,4 +1,4 @@
 package registry.rpc;
 
-/** One line of an answer's head. */
+/** An HTTP response header. */
 public record Header(String name, String value) {}

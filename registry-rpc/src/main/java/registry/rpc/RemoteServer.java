@@ -21,19 +21,25 @@ import registry.common.util.ByteArrays;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
 
-/** Another server, reached over a connection. */
+/**
+ * An RPC client for one remote server. Each call is a single attempt; {@link RetryingServerClient}
+ * handles retries. This class is thread-safe.
+ */
 public final class RemoteServer implements RpcTarget, AutoCloseable {
-    /** Beyond what a write or a read may take by itself. */
+    /** The margin that is added to a request's processing time to obtain its timeout. */
     private static final long GRACE_MILLIS = 10_000;
 
     private static final long WRITE_MILLIS = 30_000;
 
-    /** How long a write may wait for room in the connection's queue. */
+    /** The maximum time that a write waits for room in the connection's send queue. */
     private static final long ROOM_MILLIS = 1_000;
 
     private static final int STATUS_MILLIS = 1_000;
 
-    /** Smaller requests are bounded by the number of connections that a client may open. */
+    /**
+     * The size up to which a request does not count toward the client's quota. The per-client
+     * connection limit already bounds the memory of such requests.
+     */
     private static final int MAX_UNCOUNTED_BYTES = 1 << 10;
 
     private static final AtomicLong IDS = new AtomicLong();
@@ -42,13 +48,19 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     private final PeerDialer peer;
     private final boolean forwards;
 
-    /** Pending reads, and writes with a request ID: they may be sent to another server. */
+    /**
+     * The pending requests that are safe to retry on another server: reads, and writes with a
+     * request ID.
+     */
     private final Set<CompletableFuture<byte[]>> repeatable = ConcurrentHashMap.newKeySet();
 
     /**
-     * @param address for messages
-     * @param peer keeps the connection; closed with this object
-     * @param forwards true between servers: what is sent must be answered there
+     * Creates a client for one server.
+     *
+     * @param address the server's RPC address, used in error messages
+     * @param dialer maintains the connection; closed when this object is closed
+     * @param forwards whether requests are marked as forwarded to the leader, so that the receiver
+     *     does not forward them again
      */
     public RemoteServer(String address, PeerDialer peer, boolean forwards) {
         this.address = address;
@@ -64,7 +76,9 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
         return peer.connection() != null;
     }
 
-    /** Connects at once, if it is not connected. */
+    /**
+     * Reconnects without waiting for the backoff delay, if there is no connection. Does not block.
+     */
     public void dialNow() {
         peer.wake();
     }
@@ -74,7 +88,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
         peer.close();
     }
 
-    /** Whether it has to answer a read, or a write with a request ID. */
+    /** Returns whether a read, or a write with a request ID, is waiting for a response. */
     public boolean isAsked() {
         return !repeatable.isEmpty();
     }
@@ -87,18 +101,25 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
         return open;
     }
 
-    /** Only a leader is sent what must be answered there. */
+    /**
+     * Returns the retriable error for a server that does not respond. Requests are forwarded only
+     * to the leader, so the message names it in that case.
+     */
     private ApiException silent() {
         return forwards
                 ? new ApiException(
-                        ApiException.Kind.NO_LEADER, "the leader " + address + " does not answer")
+                        ApiException.Kind.NO_LEADER,
+                        "the leader at " + address + " is not responding")
                 : ApiException.noLeader();
     }
 
-    /** Abandons this server: pending reads fail with NO_LEADER, writes with an ID with UNKNOWN. */
+    /**
+     * Aborts the pending retriable requests. Reads fail with {@code NO_LEADER}, and writes that
+     * have a request ID fail with {@code UNKNOWN}.
+     */
     public void abandon() {
         for (CompletableFuture<byte[]> answer : repeatable) {
-            answer.completeExceptionally(new IOException("no answer in time"));
+            answer.completeExceptionally(new IOException("timed out waiting for a response"));
         }
     }
 
@@ -171,7 +192,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
             case RpcCodec.MalformedFrameException _ ->
                     new ApiException(
                             ApiException.Kind.INTERNAL,
-                            "server " + address + " sent an answer that can't be read",
+                            "server " + address + " sent a malformed response",
                             cause);
             default -> silent();
         };
@@ -187,7 +208,10 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
                 cause);
     }
 
-    /** Both ends refuse before anything is done, but for an answer that is too large. */
+    /**
+     * Converts a transport-level rejection to an API error. A rejected request was not processed,
+     * unless the rejection is for an oversized response.
+     */
     private ApiException refusal(PeerConnection.RequestRejectedException refused) {
         String text = String.valueOf(refused.getMessage());
         return text.equals("busy") || text.startsWith("no room")
@@ -198,14 +222,17 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
                         ApiException.Kind.INTERNAL, "rpc error making call: " + text, refused);
     }
 
-    /** The server need not answer a read any more, or not to its end. */
+    /** Tells the server to cancel a read or to discard the rest of its response. */
     private static void drop(PeerConnection open, long id) {
         if (open.isOpen()) {
             open.call(RpcCodec.DROP, ByteArrays.of(id), GRACE_MILLIS, 0);
         }
     }
 
-    /** Fetches the pieces of a large answer, each when the last one was taken. */
+    /**
+     * Fetches a streaming response, requesting each chunk after the previous one has been written
+     * to {@code out}.
+     */
     private static void fetch(PeerConnection open, long id, OutputStream out) throws IOException {
         boolean complete = false;
         try {
@@ -222,7 +249,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
                 complete = piece.last();
             }
         } catch (ExecutionException e) {
-            throw new IOException("the server no longer sends its answer", e);
+            throw new IOException("failed to fetch the next chunk of the response", e);
         } catch (RpcCodec.MalformedFrameException e) {
             throw new IOException("the server sent a malformed chunk of its response", e);
         } catch (InterruptedException e) {
@@ -235,10 +262,10 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     }
 
     /**
-     * The leader and the voters as this server knows them.
+     * Requests the server's status without blocking. Does nothing if there is no connection.
      *
-     * @param status receives the answer, and how many nanoseconds it took
-     * @param silent called when no answer came in time
+     * @param onStatus receives the status and the round-trip time in nanoseconds
+     * @param onTimeout called if the server does not respond within one second
      */
     public void status(BiConsumer<Status, Long> status, Runnable silent) {
         PeerConnection open = peer.connection();
@@ -254,20 +281,22 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
                         try {
                             status.accept(RpcCodec.status(bytes), System.nanoTime() - begin);
                         } catch (RpcCodec.MalformedFrameException | ApiException e) {
-                            // A server that is broken repeats the error in its next answer.
+                            // Ignore the error. If it persists, the next request to this server
+                            // reports it.
                         }
                     }
                 });
     }
 
     /**
-     * What a server says of its datacenter.
+     * A server's view of its datacenter.
      *
-     * @param leader its RPC address, empty while there is none
-     * @param peers those of the voters
-     * @param freshness the freshness of that server's state
-     * @param datacenters the others that can be asked through this server, the nearest first
-     * @param self that server, for those of other datacenters
+     * @param leader the leader's RPC address, or an empty string if there is no leader
+     * @param peers the RPC addresses of the voters
+     * @param freshness the freshness of the responding server's state
+     * @param datacenters the remote datacenters that are reachable through this server, nearest
+     *     first
+     * @param self the responding server, for use by servers in other datacenters; may be null
      */
     public record Status(
             String leader,

@@ -1,12 +1,12 @@
 package registry.rpc;
 
 /**
- * The identity of a write, which is the same in all its attempts.
+ * The ID with which the state machine deduplicates the attempts of a write.
  *
- * @param client the sending process: a random ID that is created when it starts
- * @param number counts the writes of that client, from 1
- * @param oldest the lowest number whose result the client still waits for. Results below it need
- *     not be kept, and a write below it is rejected.
+ * @param client a random ID that the sending process generates at startup
+ * @param number the sequence number of the write within that client, starting at 1
+ * @param oldest the lowest sequence number that is still pending on the client. Results of earlier
+ *     writes may be discarded, and earlier writes are rejected.
  * @param isRetry whether an earlier attempt has an unknown outcome and may still reach the log
  */
 public record RequestId(String client, long number, long oldest, boolean isRetry) {

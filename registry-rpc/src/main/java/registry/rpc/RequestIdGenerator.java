@@ -5,7 +5,9 @@ import java.util.TreeSet;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/** Numbers the writes of this process, and tracks which of them are still running. */
+/**
+ * A generator of request IDs that tracks which writes are still pending. This class is thread-safe.
+ */
 final class RequestIdGenerator {
     private final String client = UUID.randomUUID().toString();
 
@@ -16,8 +18,9 @@ final class RequestIdGenerator {
     private long last;
 
     /**
-     * The next write; it must be {@link #end ended}. Null when one is waited for so long that its
-     * number is far behind: then writes go without, and are sent once only.
+     * Returns the ID for a new write, which the caller must pass to {@link #end}. Returns null if
+     * the oldest pending write is {@link RequestId#WINDOW} numbers behind. A write without an ID is
+     * not retried after an unknown outcome.
      */
     synchronized @Nullable RequestId begin() {
         long oldest = waitedFor.isEmpty() ? last + 1 : waitedFor.first();

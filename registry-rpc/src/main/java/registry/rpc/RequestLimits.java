@@ -15,8 +15,8 @@ public record RequestLimits(BodyLimits bodies) {
     public static final int MAX_TOKEN_LENGTH = 1024;
 
     /**
-     * The limit for the name in a path. It is far above the limits for new data, because imported
-     * data must remain readable and deletable. Consul accepts no longer URL.
+     * The limit for the name in a path. It is much higher than the limits for new data, because
+     * imported data must remain readable and deletable. Consul does not accept longer URLs either.
      */
     static final int MAX_LOOKUP_LENGTH = 1 << 20;
 
@@ -30,10 +30,10 @@ public record RequestLimits(BodyLimits bodies) {
     private static final int MAX_QUOTED_LENGTH = 64;
 
     /**
-     * Checks everything but the size of the body. These limits are fixed, so an agent also applies
-     * them before it sends a request.
+     * Checks all limits except the body size. These limits are fixed, so an agent also applies them
+     * before it sends a request.
      *
-     * @throws ApiException BAD_REQUEST if a limit is exceeded
+     * @throws ApiException {@code BAD_REQUEST} if a limit is exceeded
      */
     public static void checkEnvelope(ServerRequest request) {
         checkLength("RPC method", request.route().name(), MAX_HEADER_LENGTH);

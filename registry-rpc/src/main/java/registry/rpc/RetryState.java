@@ -7,15 +7,40 @@ import registry.api.ApiException;
 import registry.api.ApiException.Kind;
 
 /**
- * The attempts to send a write or a read until it is answered: how long a leader is waited for, and
- * what is known of a write's fate. It decides whether a failed one is sent again, so that no write
- * is applied twice. Times are those of {@link System#nanoTime}. For one thread.
+ * The retry state of one RPC request, which decides whether to retry after each failed attempt. A
+ * write that may have been applied is retried only if it has a {@link RequestId}, which the state
+ * machine uses to deduplicate it, so a retry never applies a write twice.
+ *
+ * <p>The retry deadline is initially one leader wait timeout after the start of the request. Each
+ * failed attempt is then handled as follows:
+ *
+ * <ol>
+ *   <li>If the attempt took more than a second longer than a server may wait for a leader, the
+ *       deadline is reset to one leader wait timeout from now. The server presumably had a leader
+ *       for most of that time, as when a blocking query fails after several minutes. These resets
+ *       stop at a cutoff, so that a series of slow failures cannot prolong the request forever.
+ *   <li>The error is classified by its {@link Kind}:
+ *       <ul>
+ *         <li>{@code NO_LEADER} is retriable, because the attempt had no effect.
+ *         <li>{@code UNKNOWN} (the write may have been applied) is retriable only with a request
+ *             ID. The first such error also resets the deadline, to at least two seconds from now,
+ *             to allow time to learn the outcome.
+ *         <li>{@code OVERLOADED} is retriable only after an unknown outcome. Otherwise it is
+ *             reported to the caller as backpressure.
+ *         <li>A {@linkplain Kind#isRejection rejection} or {@code RESULT_LOST} is reported
+ *             unchanged, even after an unknown outcome, because it states the outcome of the write.
+ *         <li>Any other error ends the request with the {@linkplain #finalError final error}.
+ *       </ul>
+ *   <li>A retriable error leads to a retry if the deadline has not passed, and otherwise ends the
+ *       request with the final error. The deadline never aborts an attempt in progress.
+ * </ol>
+ *
+ * <p>All timestamps are {@link System#nanoTime} values. No method blocks. This class is not
+ * thread-safe; an instance is confined to the thread that sends the request.
  */
 public final class RetryState {
-    /** A write that may have been applied is sent again for at least so long. */
     private static final long MIN_AGAIN_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-    /** A server that fails after so long had a leader, or held a blocking query. */
     private static final long HELD_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(10);
@@ -26,18 +51,22 @@ public final class RetryState {
     private final int patienceMillis;
     private final long holdNanos;
 
-    /** After this, however many servers fail one after the other, the time is not begun anew. */
+    /** The time after which a slow attempt no longer resets the retry deadline. */
     private final long end;
 
     private long until;
     private @Nullable ApiException unknown;
 
     /**
-     * @param id by which the state machine applies a write once, however often it is sent; null for
-     *     a read, and for a write that is sent again only if it certainly was not applied
-     * @param holdMillis how long a leader is waited for
-     * @param patienceMillis how much of that a server may wait itself
-     * @param work how long a server may need for the answer
+     * Creates the state for a request that starts at {@code nowNanos}.
+     *
+     * @param requestId the ID used to deduplicate a write, or null for a read or for a write that
+     *     must not be retried after an unknown outcome
+     * @param leaderWaitTimeoutMillis how long to keep retrying while no leader is available
+     * @param maxServerLeaderWaitMillis how long a server may itself wait for a leader during one
+     *     attempt; must not be negative
+     * @param maxProcessingTime how long a server may need to respond, such as the wait time of a
+     *     blocking query; used only to compute the cutoff for deadline resets
      */
     public RetryState(
             @Nullable RequestId id, int holdMillis, int patienceMillis, Duration work, long now) {
@@ -53,12 +82,19 @@ public final class RetryState {
         return id == null || unknown == null ? id : id.asRetry();
     }
 
-    /** How long the next server may wait for a leader itself. */
+    /**
+     * Returns how long the server may wait for a leader during the next attempt: the time left
+     * until the retry deadline, limited to the per-attempt maximum, or 0 after the deadline.
+     */
     int patienceMillis(long now) {
         return Math.clamp(TimeUnit.NANOSECONDS.toMillis(until - now), 0, patienceMillis);
     }
 
-    /** Before the next attempt: a tenth of the time without a leader, so that waiting is cheap. */
+    /**
+     * Returns the delay before the next attempt: a tenth of the leader wait used so far, but
+     * between 20 and 500 ms. Retries are frequent during a short election and add little load
+     * during a longer outage.
+     */
     long pauseNanos(long now) {
         long passed = TimeUnit.NANOSECONDS.toMillis(now - (until - holdNanos));
         return TimeUnit.MILLISECONDS.toNanos(
@@ -66,18 +102,16 @@ public final class RetryState {
     }
 
     /**
-     * Decides what follows a failed attempt. After an attempt with an unknown outcome, only an
-     * error that states the write's outcome replaces the unknown one.
+     * Records a failed attempt and decides whether to retry, as described in the class comment.
      *
-     * @param sent when the attempt began
-     * @return the error to report, or null if the request is to be retried
+     * @return the error to report to the caller, or null if the request should be retried
      */
     @Nullable ApiException failed(ApiException why, long sent, long now) {
         boolean wasHeld =
                 now - sent > HELD_NANOS + TimeUnit.MILLISECONDS.toNanos(patienceMillis)
                         && now - end < 0;
         if (wasHeld) {
-            // The time without a leader begins here.
+            // The server presumably lost its leader only now, so the leader wait starts over.
             until = now + holdNanos;
         }
         if (why.kind() == Kind.UNKNOWN && id != null) {
@@ -95,7 +129,8 @@ public final class RetryState {
     }
 
     /**
-     * Returns the error to report after the last attempt: the unknown outcome, if there was one.
+     * Returns the error to report when retries are abandoned. An earlier unknown outcome takes
+     * precedence over {@code lastError}, because the write may have been applied.
      */
     ApiException given(ApiException last) {
         return unknown == null ? last : unknown;

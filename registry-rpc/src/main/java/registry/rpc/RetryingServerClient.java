@@ -11,24 +11,58 @@ import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 
 /**
- * Sends each request to a server that answers it, and to another one when that fails. Without a
- * leader it waits up to {@link #HOLD_MILLIS} for one. Subclasses know the servers.
+ * A {@link ServerClient} that retries requests across leader elections and server failures.
+ * Subclasses track the available servers and select one for each attempt.
+ *
+ * <p>Each request runs on the calling thread as follows:
+ *
+ * <ol>
+ *   <li>A write is assigned a {@link RequestId} so that the state machine can deduplicate retries.
+ *       A write received from another process keeps its ID. A write goes without an ID if {@link
+ *       #requiresRequestIds} returns false or the deduplication window is full.
+ *   <li>The request is sent to the server that {@link #selectServer} returns. If no server is
+ *       available, the attempt fails with {@link #noServerError}.
+ *   <li>If the attempt fails, {@link RetryState} decides whether to report an error or to retry.
+ *   <li>To retry, the thread sleeps for a backoff delay and returns to step 2. A blocking query is
+ *       retried with the same index and its remaining wait time.
+ * </ol>
+ *
+ * <p>A frozen or partitioned server can keep its connection open without responding. A background
+ * thread therefore calls {@link #checkServers}, in which subclasses detect unresponsive servers and
+ * leader changes and abort the affected attempts so that they are retried. Checks can be less
+ * frequent while the client is <em>idle</em>, meaning that no write is pending and no read has
+ * started in the last second. A client with only long-running blocking queries is idle.
+ *
+ * <p>This class is thread-safe. Subclasses must be thread-safe too, because request threads and the
+ * health check thread call their methods concurrently.
  */
 public abstract class RetryingServerClient implements ServerClient, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(RetryingServerClient.class);
 
-    /** How long to wait for a leader. Source: Consul's {@code rpc_hold_timeout}. */
+    /**
+     * The time to keep retrying a request while no leader is available, unless {@link RetryState}
+     * resets the deadline. Matches the default of Consul's {@code rpc_hold_timeout}.
+     */
     public static final int HOLD_MILLIS = 7_000;
 
-    /** How long a server may take for a write. */
+    /**
+     * The bound on retry deadline resets for a write. {@link RemoteServer} enforces the write
+     * timeout.
+     */
     private static final Duration WRITE = Duration.ofSeconds(30);
 
     private static final long QUIET_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** Between two checks of the servers while no call runs, or all reads block. */
+    /**
+     * The base interval between health checks while the client is idle. Also used after {@link
+     * #checkServers} throws an exception.
+     */
     protected static final long QUIET_CHECK_MILLIS = 2_000;
 
-    /** A connection that has just begun is usable a moment later, and a short call has ended. */
+    /**
+     * The pause after the health check thread is woken, so that a new connection can become usable
+     * and a short write can complete without causing a check.
+     */
     private static final long MOMENT_MILLIS = 50;
 
     private final RequestIdGenerator writeNumbers = new RequestIdGenerator();
@@ -40,7 +74,7 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
             Thread.ofPlatform().name("rpc-timer").daemon().unstarted(this::checkAgainAndAgain);
     private final Semaphore checkDue = new Semaphore(0);
 
-    /** Whether the next check may be far away, so that a call has to wake the checker. */
+    /** Whether a new request must wake the health check thread, which may be in a long wait. */
     private volatile boolean resting;
 
     private volatile boolean isDue;
@@ -48,28 +82,37 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     private volatile boolean closed;
 
     /**
-     * The best server now; null while there is none to ask.
+     * Selects the server for the next attempt.
      *
-     * @param stale any server will do
-     * @param failed the one that has just failed: another is better
+     * @param allowStale whether the request is a stale read, which any server can serve
+     * @param lastFailed the server to avoid if possible because the previous attempt failed there,
+     *     or null if this is the first attempt or the previous attempt found no server
+     * @return the server, or null if none is currently available
      */
     protected abstract @Nullable RpcTarget pick(boolean stale, @Nullable RpcTarget failed);
 
-    /** The error when no server was found in time. */
+    /**
+     * Returns the error for a request that finds no server. If {@link #selectServer} returned null,
+     * the kind of this error determines whether the request is retried.
+     */
     protected abstract ApiException noServer();
 
-    /** Whether it is worth waiting for a server. */
+    /**
+     * Returns whether a server is known or may be discovered soon. If false, reads fail immediately
+     * with {@link #noServerError}. Writes are not affected.
+     */
     protected boolean knowsServers() {
         return true;
     }
 
     /**
-     * How long the called server may wait for a leader itself: less than this side waits, when
-     * there are other servers.
+     * Returns how long a server may itself wait for a leader during one attempt, or 0 for no wait.
+     * If there are other servers, keep this below {@link #LEADER_WAIT_TIMEOUT_MILLIS} to leave time
+     * to try one of them.
      */
     protected abstract int patienceMillis();
 
-    /** Whether more than one server can apply a write, which then needs an ID. */
+    /** Returns whether writes need a request ID because more than one server could apply them. */
     protected boolean needsWriteIds() {
         return true;
     }
@@ -80,9 +123,11 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     }
 
     /**
-     * The same for a process that itself waits for a leader.
+     * Sends a request on behalf of another process, which runs its own retry loop and limits how
+     * long this client may wait for a leader. Blocks and fails like {@link #call(ServerRequest)}.
      *
-     * @param holdMillis how long it does
+     * @param leaderWaitMillis the limit set by the sender; clamped to between 0 and {@link
+     *     #LEADER_WAIT_TIMEOUT_MILLIS}
      */
     public ApiResponse call(ServerRequest request, int holdMillis) throws InterruptedException {
         RequestLimits.checkEnvelope(request);
@@ -113,7 +158,10 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
         }
     }
 
-    /** What another process has sent keeps its ID, so that it is applied once. */
+    /**
+     * Sends a write. A write received from another process keeps its request ID, because that
+     * process may also retry it on another server.
+     */
     private ApiResponse write(ServerRequest request, int hold) throws InterruptedException {
         RequestId sent = WriteContext.id();
         RequestId id = sent == null && needsWriteIds() ? writeNumbers.begin() : sent;
@@ -129,7 +177,7 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
         }
     }
 
-    /** Sends a request to one server. */
+    /** One attempt to send a request to a server. */
     @FunctionalInterface
     private interface Attempt {
         ApiResponse at(RpcTarget target) throws InterruptedException;
@@ -167,12 +215,15 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
         }
     }
 
-    /** Begins to check the servers. To be called once, when the subclass is complete. */
+    /**
+     * Starts the health check thread. Call this once, after the subclass is fully initialized,
+     * because the thread calls {@link #checkServers} immediately.
+     */
     protected final void start() {
         checker.start();
     }
 
-    /** Lets the servers be checked now. Does not block. */
+    /** Requests a health check ahead of schedule, even if the client is idle. Does not block. */
     protected final void checkSoon() {
         isDue = true;
         checkDue.release();
@@ -182,7 +233,8 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
         long next = System.nanoTime();
         try {
             while (true) {
-                // First: a call that begins from here on may not be seen below.
+                // Set the flag before testing for activity to avoid a lost wakeup: a concurrent
+                // request is either seen by the test below or sees the flag and wakes this thread.
                 resting = true;
                 boolean quiet = writing.get() == 0 && System.nanoTime() - readBegun > QUIET_NANOS;
                 if (!quiet) {
@@ -194,7 +246,7 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
                     try {
                         pause = checkServers(quiet);
                     } catch (RuntimeException e) {
-                        log.error("the servers can't be checked", e);
+                        log.error("failed to check server health", e);
                     }
                     next = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(pause);
                 }
@@ -204,19 +256,21 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
                 }
             }
         } catch (InterruptedException end) {
-            // Closed.
+            // close() interrupts this thread to stop it.
         }
     }
 
     /**
-     * Finds out which servers answer and lead. Called by one thread; must not block.
+     * Checks which servers are responsive and which is the leader. Called only by the health check
+     * thread; must not block. A runtime exception is logged and does not stop later checks.
      *
-     * @param quiet whether no write is running, and all reads have been blocked for a while
-     * @return milliseconds until the next check, which comes earlier when a call begins
+     * @param idle whether no write is pending and no read has started in the last second
+     * @return the delay until the next check, in milliseconds. The check runs earlier if {@link
+     *     #requestHealthCheck} is called or the client stops being idle.
      */
     protected abstract long checkServers(boolean quiet);
 
-    /** The number of requests that are not answered yet. */
+    /** Returns the number of reads and writes in progress, including those waiting to retry. */
     public final int pendingCalls() {
         return reading.get() + writing.get();
     }

@@ -1,6 +1,8 @@
 package registry.rpc;
 
-/** A property of a route that generic code acts on, in the agent's HTTP API or on a server. */
+/**
+ * A route property that controls generic request handling, in the agent's HTTP API or on a server.
+ */
 public enum RouteFlag {
     /** Rejects {@code ?ns} and {@code X-Consul-Namespace}, because namespaces are not supported. */
     NAMESPACED,
@@ -10,9 +12,15 @@ public enum RouteFlag {
     FORWARDED,
     /** Takes the target datacenter from the request body instead of {@code ?dc}. */
     BODY_DATACENTER,
-    /** The path ends in a service name. The response must not reveal that a hidden one exists. */
+    /**
+     * The path ends in a service name. The response must not reveal the existence of a service that
+     * ACLs hide.
+     */
     OF_SERVICE,
-    /** The path ends in a node name. The response must not reveal that a hidden one exists. */
+    /**
+     * The path ends in a node name. The response must not reveal the existence of a node that ACLs
+     * hide.
+     */
     OF_NODE,
     /** The handler sees all rows, not only those that the caller's token may read. */
     UNFILTERED,
@@ -40,7 +48,7 @@ public enum RouteFlag {
     UNCACHEABLE,
     /** The agent has its own HTTP handler for this route and does not simply forward it. */
     AGENT_HANDLER,
-    /** The agent may hold the request until something changes ({@code ?index}, {@code ?hash}). */
+    /** The route supports blocking queries ({@code ?index} or {@code ?hash}). */
     WAITS,
     /** The route is called thousands of times per second, so it bypasses Javalin. */
     FREQUENT

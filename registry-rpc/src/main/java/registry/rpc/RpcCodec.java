@@ -15,17 +15,17 @@ import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.util.ByteArrays;
 
-/** Encodes the bodies of RPC frames, which docs/internals/rpc.md describes. */
+/** The encoding of RPC frame bodies, as described in {@code docs/internals/rpc.md}. */
 public final class RpcCodec {
     public static final byte ASK = 1;
     public static final byte PIECE = 2;
     public static final byte DROP = 3;
     public static final byte STATUS = 4;
 
-    /** Requests above this are refused unread. */
+    /** The maximum request size. Larger requests are rejected without being buffered. */
     public static final int MAX_REQUEST_BYTES = 4 << 20;
 
-    /** A blocking query with a longer wait returns after this time. */
+    /** The upper limit for the wait time of a blocking query. */
     private static final Duration MAX_WAIT = Duration.ofDays(1);
 
     private static final byte FORWARDED = 1;
@@ -47,7 +47,7 @@ public final class RpcCodec {
 
     private RpcCodec() {}
 
-    /** The bytes do not match the type of their frame. */
+    /** An exception indicating that a frame body is not valid for its frame type. */
     public static final class MalformedFrameException extends Exception {
         private static final long serialVersionUID = 1L;
 
@@ -57,11 +57,14 @@ public final class RpcCodec {
     }
 
     /**
-     * One attempt to have a request answered.
+     * One attempt of a request, as sent over the network.
      *
-     * @param forwarded a server sent it on: it must not be sent on again
-     * @param id the asker's number, by which it may drop the request, and fetch a large answer
-     * @param write null for a read, and for a write that is sent once only
+     * @param forwarded whether a server has forwarded the request, in which case it must not be
+     *     forwarded again
+     * @param leaderWaitMillis how long the receiver may wait for a leader
+     * @param id the sender's ID for this attempt, used to cancel it or to fetch a streaming
+     *     response
+     * @param write the ID used to deduplicate a write, or null if the request has none
      */
     public record RpcRequest(
             boolean forwarded,
@@ -161,7 +164,10 @@ public final class RpcCodec {
                 : new RpcRoute.Unknown(name, kind);
     }
 
-    /** A head, texts behind their number, each behind its length, and more bytes. */
+    /**
+     * Encodes a fixed-size header, a string count, the length-prefixed strings, and any trailing
+     * byte arrays.
+     */
     private static byte[] join(
             int headBytes, Consumer<ByteBuffer> head, List<String> texts, byte[]... more) {
         byte[][] all = new byte[texts.size()][];
@@ -191,7 +197,8 @@ public final class RpcCodec {
         for (int n = 0; n < count; n++) {
             int length = in.getInt();
             int from = in.position();
-            // Refuses a length beyond the end before it takes memory.
+            // Advancing the position first rejects an out-of-range length before memory is
+            // allocated.
             in.position(from + length);
             texts.add(new String(in.array(), from, length, StandardCharsets.UTF_8));
         }
@@ -209,7 +216,7 @@ public final class RpcCodec {
         }
     }
 
-    /** That of a request, by which it is dropped and its answer fetched. */
+    /** Decodes the attempt ID from the body of a cancel or chunk request. */
     public static long number(byte[] bytes) throws MalformedFrameException {
         return read(bytes, ByteBuffer::getLong);
     }
@@ -238,8 +245,10 @@ public final class RpcCodec {
     }
 
     /**
-     * @param pieces fetches the body that is not in the answer itself
-     * @throws ApiException the error, if it is one
+     * Decodes a response.
+     *
+     * @param chunks fetches the body if the response is streamed
+     * @throws ApiException if the frame contains an error
      */
     public static ApiResponse answer(byte[] bytes, StreamingBody pieces)
             throws MalformedFrameException {
@@ -310,7 +319,10 @@ public final class RpcCodec {
         }
     }
 
-    /** A newer server may send kinds that this version does not know. */
+    /**
+     * Parses an error kind. An unknown kind, which a newer server may send, is mapped to {@code
+     * INTERNAL}.
+     */
     private static ApiException.Kind kind(String name) {
         return Arrays.stream(ApiException.Kind.values())
                 .filter(kind -> kind.name().equals(name))

@@ -18,7 +18,10 @@ public interface RpcRoute {
     /** A parameter that the agent sets to the client's IP address. A URL cannot override it. */
     String CLIENT_IP_PARAM = "_ip";
 
-    /** Which servers may handle a request, and how it is retried. The ordinal is on the wire. */
+    /**
+     * The request type, which determines the servers that may handle a request and how it is
+     * retried. The ordinal is part of the wire format.
+     */
     enum Kind {
         /**
          * Reads the replicated state. Supports blocking queries and all consistency modes, and is
@@ -81,7 +84,7 @@ public interface RpcRoute {
                 || param.equals(ServerRequest.PRETTY_PARAM);
     }
 
-    /** Resolves the route names in incoming requests. */
+    /** A lookup of routes by the names in incoming requests. */
     @FunctionalInterface
     interface Lookup {
         /** Returns the route with the given {@linkplain #name name}, or null if there is none. */

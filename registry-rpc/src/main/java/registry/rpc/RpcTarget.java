@@ -1,15 +1,16 @@
 package registry.rpc;
 
 /**
- * A server that is asked: this one, or another over its connection. Attempts say for which
- * datacenter, and how long the server may wait for a leader.
+ * A server to which one attempt of a request is sent, either in this process or over a connection.
  */
 @FunctionalInterface
 public interface RpcTarget {
     /**
-     * Blocks until the answer is there. After NO_LEADER, another server may well have one. For a
-     * write, UNKNOWN says that it may have been applied, NO_LEADER and OVERLOADED that it certainly
-     * was not.
+     * Sends one attempt and blocks until the response arrives. After {@code NO_LEADER}, the request
+     * may still succeed on another server. For a write, {@code UNKNOWN} means that it may have been
+     * applied, while {@code NO_LEADER} and {@code OVERLOADED} mean that this attempt had no effect.
+     *
+     * @param retryState supplies the request ID and the time that the server may wait for a leader
      */
     ApiResponse ask(ServerRequest request, RetryState attempts) throws InterruptedException;
 

@@ -83,7 +83,8 @@ public interface ServerClient {
         try {
             return task.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (TimeoutException e) {
-            throw new ApiException(ApiException.Kind.TIMEOUT, "no answer in time", e);
+            throw new ApiException(
+                    ApiException.Kind.TIMEOUT, "timed out waiting for a response", e);
         } catch (ExecutionException e) {
             throw ApiException.of(e);
         } finally {
@@ -145,7 +146,10 @@ public interface ServerClient {
         return List.of();
     }
 
-    /** Returns why this agent does not use the servers that respond, and how to fix that. */
+    /**
+     * Returns the reason why this agent does not use the responding servers, together with the
+     * remedy, or empty if there is no such problem.
+     */
     default Optional<String> clusterProblem() {
         return Optional.empty();
     }

@@ -37,10 +37,10 @@ public record ServerRequest(
         String client,
         byte[] body)
         implements ApiResponse.JsonFormat {
-    /** Names the target datacenter. Every route accepts it. */
+    /** The parameter that selects the target datacenter. Every route accepts it. */
     public static final String DATACENTER_PARAM = "dc";
 
-    /** Requests indented JSON. Every route accepts it. */
+    /** The parameter that requests indented JSON. Every route accepts it. */
     public static final String PRETTY_PARAM = "pretty";
 
     /** Returns a non-blocking request without a body, with the token of {@link TokenContext}. */
@@ -58,12 +58,12 @@ public record ServerRequest(
                 ByteArrays.NONE);
     }
 
-    /** Like {@link #of(RpcRoute, String, Map)}, without parameters. */
+    /** Returns a request like {@link #of(RpcRoute, String, Map)}, without parameters. */
     public static ServerRequest of(RpcRoute route, String name) {
         return of(route, name, Map.of());
     }
 
-    /** Like {@link #of(RpcRoute, String, Map)}, without a name or parameters. */
+    /** Returns a request like {@link #of(RpcRoute, String, Map)}, without a name or parameters. */
     public static ServerRequest of(RpcRoute route) {
         return of(route, "");
     }
@@ -295,7 +295,10 @@ public record ServerRequest(
         return values.isEmpty() ? "" : values.getFirst();
     }
 
-    /** Agents forward only declared parameters, so any other one would always appear absent. */
+    /**
+     * Rejects access to an undeclared parameter. Agents forward only declared parameters, so an
+     * undeclared one would always appear absent.
+     */
     private void requireDeclared(String param) {
         if (!route.accepts(param)) {
             throw new IllegalStateException(

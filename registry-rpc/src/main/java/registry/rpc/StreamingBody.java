@@ -3,12 +3,9 @@ package registry.rpc;
 import java.io.IOException;
 import java.io.OutputStream;
 
-/** The body of an answer, which is made while somebody takes it. */
+/** A response body that is generated while it is being sent. */
 @FunctionalInterface
 public interface StreamingBody {
-    /**
-     * Writes all of it, and waits for {@code out} as long as that takes. Does not close {@code
-     * out}.
-     */
+    /** Writes the entire body, blocking whenever {@code out} blocks. Does not close {@code out}. */
     void writeTo(OutputStream out) throws IOException;
 }

@@ -4,9 +4,9 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The request ID of the write that the current thread handles. Commands that an endpoint proposes
- * get it without passing it through every method. An endpoint that proposes several commands for
- * one write proposes them in the same order each time.
+ * The request ID of the write that the current thread is handling. It is attached to the commands
+ * that an endpoint proposes, without being passed through every method. An endpoint that proposes
+ * several commands for one write must propose them in the same order on every attempt.
  */
 public final class WriteContext {
     private static final ScopedValue<WriteContext> NOW = ScopedValue.newInstance();
@@ -18,13 +18,16 @@ public final class WriteContext {
         this.id = id;
     }
 
-    /** Does the work of the write {@code id}. */
+    /**
+     * Runs an operation with {@code id} as the current request ID. A null ID leaves the context
+     * unchanged.
+     */
     public static <T, X extends Throwable> T as(
             @Nullable RequestId id, ScopedValue.CallableOp<? extends T, X> work) throws X {
         return id == null ? work.call() : ScopedValue.where(NOW, new WriteContext(id)).call(work);
     }
 
-    /** The write that is worked on; null outside of {@link #as}. */
+    /** Returns the current request ID, or null if there is none. */
     public static @Nullable RequestId id() {
         return NOW.isBound() ? NOW.get().id : null;
     }

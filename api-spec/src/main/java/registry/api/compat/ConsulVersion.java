@@ -1,6 +1,6 @@
 package registry.api.compat;
 
-/** The version of Consul whose behaviour this program has. Clients read it. */
+/** The Consul version whose behavior the registry implements, and which it reports to clients. */
 public final class ConsulVersion {
     public static final String TEXT = "1.9.8";
 

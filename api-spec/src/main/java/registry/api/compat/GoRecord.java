@@ -17,11 +17,11 @@ import registry.api.json.ConsulNamingStrategy;
 import registry.api.json.Json;
 
 /**
- * How {@link RequestBodyDecoder} makes a record: from the annotations by which {@link Json} reads
- * it.
+ * The description from which {@link RequestBodyDecoder} builds a record. It is derived from the
+ * same annotations that {@link Json} uses.
  */
 record GoRecord(Constructor<?> constructor, List<Part> parts) {
-    /** By their classes. */
+    /** The cached description of each record class. */
     static final ClassValue<GoRecord> ALL =
             new ClassValue<>() {
                 @Override
@@ -31,14 +31,15 @@ record GoRecord(Constructor<?> constructor, List<Part> parts) {
             };
 
     /**
-     * A component.
+     * A component of the record.
      *
-     * @param name of its member
-     * @param spellings of that name and its aliases, as {@link RequestBodyDecoder#spelling} has
-     *     them
-     * @param unwrapped whether its members stand in the object itself
-     * @param others whose members it takes, see {@link InheritsFields}
-     * @param absent the value of an absent member
+     * @param name the JSON field name
+     * @param spellings the name and its aliases, normalized by {@link
+     *     RequestBodyDecoder#normalizeName}
+     * @param unwrapped whether the component's fields appear directly in the enclosing object
+     * @param inherited the components whose fields this component collects; see {@link
+     *     InheritsFields}
+     * @param defaultValue the value to use if the field is missing
      */
     record Part(
             String name,

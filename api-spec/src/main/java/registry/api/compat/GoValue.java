@@ -14,21 +14,21 @@ import registry.api.json.GoDuration;
 import registry.api.json.Json;
 
 /**
- * A value in the body of a request, converted to Java's types as Go's decoder converts it to Go's:
- * null is the zero value of every type.
+ * A value in a request body, which is converted to Java types by the rules of Go's JSON decoder.
+ * Null converts to the zero value of every type.
  *
- * @param path of its member, for errors: {@code Service.Weights}; that of the list for an element;
- *     empty for the body itself
+ * @param path the path of the field for error messages, such as {@code Service.Weights}. An element
+ *     has the path of its list, and the body itself has an empty path.
  */
 record GoValue(String path, JsonNode json) {
     private static final int MOST_SHOWN = 100;
 
-    /** Of the member alone. */
+    /** Returns the last element of the path. */
     String name() {
         return path.substring(path.lastIndexOf('.') + 1);
     }
 
-    /** Whether it is the one that Go writes for an unset member. */
+    /** Returns whether the value is the one that Go writes for an unset field. */
     boolean isUnset() {
         return isUnset(json);
     }
@@ -39,9 +39,11 @@ record GoValue(String path, JsonNode json) {
     }
 
     /**
-     * @param type a simple type, {@code byte[]}, Duration, JsonNode, a record, or a List or
-     *     SortedMap of these
-     * @throws ApiException BAD_REQUEST that says what was expected
+     * Converts the value.
+     *
+     * @param type a primitive type, {@code String}, {@code byte[]}, {@code Duration}, {@code
+     *     JsonNode}, a record, or a {@code List} or {@code SortedMap} of these
+     * @throws ApiException with {@code BAD_REQUEST} if the value has another type
      */
     Object as(Type type) {
         if (type instanceof ParameterizedType generic) {
@@ -55,9 +57,9 @@ record GoValue(String path, JsonNode json) {
         return switch (plain.getSimpleName()) {
             case "String" -> expect("a string", json.isTextual()).asText("");
             case "int" ->
-                    expect("a whole number", json.isIntegralNumber() && json.canConvertToInt())
+                    expect("an integer", json.isIntegralNumber() && json.canConvertToInt())
                             .intValue();
-            case "long" -> expect("a whole number from 0 on", isUnsigned()).longValue();
+            case "long" -> expect("a non-negative integer", isUnsigned()).longValue();
             case "double", "Double" -> expect("a number", isFinite()).doubleValue();
             case "boolean" -> expect("true or false", json.isBoolean()).booleanValue();
             case "byte[]" -> bytes(expect("a string", json.isTextual()).asText(""));
@@ -81,15 +83,15 @@ record GoValue(String path, JsonNode json) {
         try {
             byte[] bytes = Base64.getDecoder().decode(text);
             if (text.length() % 4 != 0) {
-                throw RequestBodyDecoder.fault(path + " is no base64: its padding is missing");
+                throw RequestBodyDecoder.fault(path + " is not valid base64: missing padding");
             }
             return bytes;
         } catch (IllegalArgumentException e) {
-            throw RequestBodyDecoder.fault(path + " is no base64: " + e.getMessage());
+            throw RequestBodyDecoder.fault(path + " is not valid base64: " + e.getMessage());
         }
     }
 
-    /** Go's text form, or a number of nanoseconds. */
+    /** Converts a Go duration string or a number of nanoseconds. */
     private Duration duration() {
         try {
             if (isFinite()) {
@@ -104,7 +106,7 @@ record GoValue(String path, JsonNode json) {
         }
     }
 
-    /** Without the nulls among records. */
+    /** Converts an array. Null elements are skipped if the element type is a record. */
     List<?> list(Type type) {
         boolean isRecord = type instanceof Class<?> plain && plain.isRecord();
         return expect("a list", json.isArray())
@@ -126,7 +128,10 @@ record GoValue(String path, JsonNode json) {
         return expect("an object", json.isObject());
     }
 
-    /** The JSON, which may be null whatever is expected. */
+    /**
+     * Returns the JSON if it is null or {@code matches} is true, and otherwise throws an error that
+     * names the expected type.
+     */
     JsonNode expect(String type, boolean fits) {
         if (fits || json.isNull()) {
             return json;

@@ -5,7 +5,10 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
-/** The records whose members a component may hold, beside those of its own record. */
+/**
+ * Marks a component that collects the JSON fields of the given records, in addition to the fields
+ * of its own record.
+ */
 @Retention(RetentionPolicy.RUNTIME)
 @Target(ElementType.METHOD)
 public @interface InheritsFields {

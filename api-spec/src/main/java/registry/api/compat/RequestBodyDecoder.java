@@ -24,24 +24,27 @@ import registry.api.json.IgnoresUnknownFields;
 import registry.api.json.Json;
 
 /**
- * A JSON object of a request, read as Go decodes it into a struct: names in any case, null as
- * absent, unknown members refused. All errors are 400 and begin with {@code Request decode failed:
- * }. Source: Consul 1.9.8.
+ * Decodes a JSON request body as Consul 1.9.8 decodes it into a Go struct. Field names are
+ * case-insensitive, null is the same as a missing field, and unknown fields are rejected. All
+ * errors have status 400 and start with {@code Request decode failed:}.
  */
 public final class RequestBodyDecoder {
     /**
-     * Names and values, brackets included, of a body. No honest one has that many, and each may
-     * become an object with dozens of components.
+     * The maximum number of JSON tokens in a body. Legitimate requests stay far below it, and each
+     * token can cause the allocation of an object with dozens of fields.
      */
     private static final int MAX_TOKENS = 1 << 16;
 
     private static final JsonFactory FACTORY = factory();
 
-    /** Values that a member without a value has, too. */
+    /** The values that leave a nullable component null. */
     private static final Set<Object> NOTHING =
             Set.of("", Duration.ZERO, Json.mapper().createObjectNode());
 
-    /** Current clients always send them, but their features do not exist here. */
+    /**
+     * Fields of features that the registry does not have. Current Consul clients always send them,
+     * so they are accepted while they are unset.
+     */
     private static final Set<String> UNSUPPORTED =
             Set.of(
                     "namespace",
@@ -56,7 +59,7 @@ public final class RequestBodyDecoder {
                     "peer",
                     "samenessgroup");
 
-    /** Members by name, in lower case and without underscores. */
+    /** The fields that have not been read yet, by normalized name. */
     private final Map<String, GoValue> unread = new LinkedHashMap<>();
 
     private RequestBodyDecoder(GoValue object) {
@@ -69,7 +72,7 @@ public final class RequestBodyDecoder {
                                 new GoValue(path + entry.getKey(), entry.getValue())));
     }
 
-    /** Both {@code ServiceID} and {@code service_id} are understood. */
+    /** Normalizes a field name, so that {@code ServiceID} and {@code service_id} are equivalent. */
     static String spelling(String name) {
         return name.toLowerCase(Locale.ROOT).replace("_", "");
     }
@@ -106,9 +109,9 @@ public final class RequestBodyDecoder {
     }
 
     /**
-     * Reads an object with {@code reader}, which must read all members that are allowed.
+     * Reads an object with {@code reader}, which must read or ignore every allowed field.
      *
-     * @throws ApiException BAD_REQUEST that says what was expected
+     * @throws ApiException with {@code BAD_REQUEST} if the JSON is invalid or has an unknown field
      */
     public static <T> T read(byte[] json, Function<RequestBodyDecoder, T> reader) {
         return read(parse(json), reader);
@@ -139,15 +142,19 @@ public final class RequestBodyDecoder {
         }
     }
 
-    /** The same for a body that may be missing, as an object without members. */
+    /**
+     * Reads an object as {@link #read(byte[], Function)} does, but treats an empty body as an empty
+     * object.
+     */
     public static <T> T readOptional(byte[] json, Function<RequestBodyDecoder, T> reader) {
         return read(json.length == 0 ? new byte[] {'{', '}'} : json, reader);
     }
 
     /**
-     * Reads a list of objects, those that are null as without members.
+     * Reads an array of objects. A null element is treated as an empty object.
      *
-     * @param size gets the number of elements before they are read, and may refuse it
+     * @param sizeCheck receives the number of elements before they are read, and may throw to
+     *     reject the request
      */
     public static <T> List<T> readList(byte[] json, Class<T> type, IntConsumer size) {
         GoValue list = parse(json);
@@ -159,9 +166,10 @@ public final class RequestBodyDecoder {
     }
 
     /**
-     * Refuses a list of more than {@code most} elements before they are read.
+     * Rejects the request if the array in the field {@code name} has more than {@code maxSize}
+     * elements.
      *
-     * @param fault the text of the refusal
+     * @param message the error message
      */
     public void limit(String name, int most, String fault) {
         GoValue list = unread.get(spelling(name));
@@ -170,14 +178,14 @@ public final class RequestBodyDecoder {
         }
     }
 
-    /** Whether a member exists and was not read yet, even if it is null. */
+    /** Returns whether a field is present, even with a null value, and has not been read yet. */
     public boolean has(String name) {
         return unread.containsKey(spelling(name));
     }
 
     /**
-     * Reads the members that a record has components for, by the names that the components have in
-     * the API. A component is null only where it may be.
+     * Reads the fields that correspond to the components of a record. Only nullable components can
+     * be null in the result.
      */
     public <T> T record(Class<T> type) {
         GoRecord form = GoRecord.ALL.get(type);
@@ -201,7 +209,7 @@ public final class RequestBodyDecoder {
         }
         GoValue value = take(part.spellings());
         if (part.type() == Instant.class) {
-            return null; // noted by servers and agents themselves
+            return null; // Timestamps are set by servers and agents.
         }
         if (part.nullable()) {
             Object read = value == null ? "" : value.as(part.type());
@@ -209,13 +217,13 @@ public final class RequestBodyDecoder {
                     ? null
                     : read;
         }
-        // Go's clients write a structure that nobody has filled in.
+        // Go clients send unset structs with all their fields at zero values.
         return value == null || part.isRecord() && value.isUnset()
                 ? part.absent()
                 : value.as(part.type());
     }
 
-    /** The members of these components, as they were sent. */
+    /** Validates the fields of the given components and returns their original JSON. */
     private Map<String, JsonNode> members(List<GoRecord.Part> parts) {
         var members = new HashMap<String, JsonNode>();
         for (GoRecord.Part part : parts) {
@@ -228,37 +236,40 @@ public final class RequestBodyDecoder {
         return members;
     }
 
-    /** A text; "" when absent. */
+    /** Reads a string field, which is empty if it is missing. */
     public String text(String name) {
         return Objects.requireNonNullElse(optional(name, String.class), "");
     }
 
-    /** Null when absent. */
+    /** Reads a field, or returns null if it is missing. */
     public <T> @Nullable T optional(String name, Class<T> type) {
         GoValue value = take(List.of(spelling(name)));
         return value == null ? null : type.cast(value.as(type));
     }
 
-    /** Empty when absent. */
+    /** Reads an array field, which is empty if it is missing. */
     @SuppressWarnings("unchecked")
     public <T> List<T> list(String name, Class<T> type) {
         GoValue value = take(List.of(spelling(name)));
         return value == null ? List.of() : (List<T>) value.list(type);
     }
 
-    /** Accepts members that have no meaning for a registry. */
+    /** Accepts and discards the given fields. */
     public void ignore(String... names) {
         for (String name : names) {
             unread.remove(spelling(name));
         }
     }
 
-    /** Accepts all remaining members, known or unknown. */
+    /** Accepts and discards all remaining fields, whether known or unknown. */
     public void ignoreRest() {
         unread.clear();
     }
 
-    /** The value under the first of the names that is there; null when none is, or JSON's null. */
+    /**
+     * Removes all the given names and returns the first value that is not JSON null, or null if
+     * there is none.
+     */
     private @Nullable GoValue take(List<String> spellings) {
         GoValue found = null;
         for (String spelling : spellings) {
@@ -276,7 +287,10 @@ public final class RequestBodyDecoder {
                 throw fault("json: unknown field \"" + member.name() + "\"");
             }
             if (!member.isUnset() && !member.json().asText().equals("default")) {
-                throw fault(member.name() + " is not supported, expected none: " + member.json());
+                throw fault(
+                        member.name()
+                                + " is not supported and must be empty, but is "
+                                + member.json());
             }
         });
     }

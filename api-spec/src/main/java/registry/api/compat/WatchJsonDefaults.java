@@ -6,8 +6,8 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 
 /**
- * The JSON that Consul's own watches hand out: the API's answers, in which what is not set shows as
- * Go's zero. Seen in captures of Consul 1.9.8.
+ * Converts API responses to the JSON that Consul's watches pass to their handlers, in which unset
+ * fields have Go's zero values. The shapes were recorded from Consul 1.9.8.
  */
 public final class WatchJsonDefaults {
     private static final ObjectNode DEFINITION =
@@ -25,7 +25,10 @@ public final class WatchJsonDefaults {
 
     private WatchJsonDefaults() {}
 
-    /** A pair; its session is empty where there is none. */
+    /**
+     * Returns a copy of a key-value pair whose {@code Session} is an empty string if it was
+     * missing.
+     */
     public static JsonNode pair(JsonNode pair) {
         ObjectNode shaped = pair.deepCopy();
         return shaped.put("Session", pair.path("Session").asText(""));
@@ -37,13 +40,13 @@ public final class WatchJsonDefaults {
         return all;
     }
 
-    /** Instances of a service with their nodes and checks. */
+    /** Completes the check definitions in a list of service entries, in place. */
     public static JsonNode entries(JsonNode entries) {
         entries.forEach(entry -> checks(entry.path("Checks")));
         return entries;
     }
 
-    /** The same list, whose checks have complete definitions. */
+    /** Completes the definitions in a list of checks, in place. */
     public static JsonNode checks(JsonNode checks) {
         for (JsonNode check : checks) {
             if (check.path("Definition") instanceof ObjectNode given) {

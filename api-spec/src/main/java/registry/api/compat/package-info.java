@@ -1,7 +1,4 @@
-/**
- * How Go and its libraries read and write, where clients of Consul can notice it. None of it is a
- * choice of this project's.
- */
+/** Reproduces the behavior of Go's parsers and encoders where Consul clients can observe it. */
 @NullMarked
 package registry.api.compat;
 

@@ -8,7 +8,8 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * Turns record components into the names of Consul's API: {@code serviceId} into {@code ServiceID}.
+ * Converts the names of record components to the field names of Consul's API, for example {@code
+ * serviceId} to {@code ServiceID}.
  */
 public final class ConsulNamingStrategy extends NamingBase {
     private static final long serialVersionUID = 1L;
@@ -19,7 +20,7 @@ public final class ConsulNamingStrategy extends NamingBase {
     private static final Pattern WORD = Pattern.compile("_(.)");
     private static final ConsulNamingStrategy NAMES = new ConsulNamingStrategy();
 
-    /** What a component is called in JSON. */
+    /** Returns the JSON field name of a record component. */
     public static String of(RecordComponent component) {
         JsonProperty property = component.getAccessor().getAnnotation(JsonProperty.class);
         return property == null || property.value().isEmpty()
@@ -27,7 +28,10 @@ public final class ConsulNamingStrategy extends NamingBase {
                 : property.value();
     }
 
-    /** What a key of a configuration file is called in JSON: {@code service_id}. */
+    /**
+     * Returns the JSON field name for a configuration key, for example {@code ServiceID} for {@code
+     * service_id}.
+     */
     public static String of(String key) {
         return NAMES.translate(
                 WORD.matcher(key).replaceAll(word -> word.group(1).toUpperCase(Locale.ROOT)));

@@ -8,9 +8,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Go's text form of durations, the only one Consul's files and API use: {@code "10s"}, {@code
- * "1m30s"}, {@code "1.5h"}, {@code "-5ms"}, {@code "0"}. Units: ns, us (µs), ms, s, m, h. Source:
- * pkg.go.dev/time#ParseDuration
+ * Parses and formats durations in Go's syntax, which Consul uses in its configuration and API:
+ * {@code "10s"}, {@code "1m30s"}, {@code "1.5h"}, {@code "-5ms"} or {@code "0"}. The units are ns,
+ * us (µs), ms, s, m and h. See pkg.go.dev/time#ParseDuration.
  */
 public final class GoDuration {
     private static final Map<String, Long> UNITS =
@@ -38,7 +38,9 @@ public final class GoDuration {
     private GoDuration() {}
 
     /**
-     * @throws IllegalArgumentException with the text and the expected form
+     * Parses a duration.
+     *
+     * @throws IllegalArgumentException if the syntax is invalid or the duration exceeds 292 years
      */
     public static Duration parse(String text) {
         boolean negative = text.startsWith("-");
@@ -68,7 +70,9 @@ public final class GoDuration {
         return Duration.ofNanos(whole.longValue());
     }
 
-    /** The text as Go prints it: {@code "1m30s"}, {@code "200ms"}, {@code "0s"}. */
+    /**
+     * Formats a duration as Go does, for example {@code "1m30s"}, {@code "200ms"} or {@code "0s"}.
+     */
     public static String format(Duration duration) {
         if (duration.isZero()) {
             return "0s";

@@ -10,7 +10,7 @@ import com.fasterxml.jackson.databind.SerializerProvider;
 import java.io.IOException;
 import java.math.BigInteger;
 
-/** JSON numbers from 0 to 2⁶⁴-1, kept in the bits of a {@code long}. */
+/** Maps JSON numbers from 0 to 2⁶⁴-1 to the bits of a {@code long}. */
 public final class UnsignedLongJson {
     private UnsignedLongJson() {}
 
@@ -40,7 +40,7 @@ public final class UnsignedLongJson {
             if (value.signum() < 0 || value.bitLength() > 64) {
                 return (Long)
                         context.handleWeirdNumberValue(
-                                Long.class, value, "not in the range of unsigned 64 bits");
+                                Long.class, value, "expected an unsigned 64-bit integer");
             }
             return value.longValue();
         }

@@ -1,4 +1,4 @@
-/** How the records of the contract become JSON and come back. */
+/** The JSON mapping of the API's records. */
 @NullMarked
 package registry.api.json;
 

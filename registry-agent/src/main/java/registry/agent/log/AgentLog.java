@@ -8,6 +8,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.IThrowableProxy;
 import ch.qos.logback.classic.spi.LoggingEvent;
 import ch.qos.logback.classic.spi.ThrowableProxyUtil;
+import ch.qos.logback.classic.turbo.TurboFilter;
 import ch.qos.logback.core.ConsoleAppender;
 import ch.qos.logback.core.Context;
 import ch.qos.logback.core.LayoutBase;
@@ -15,6 +16,7 @@ import ch.qos.logback.core.OutputStreamAppender;
 import ch.qos.logback.core.UnsynchronizedAppenderBase;
 import ch.qos.logback.core.encoder.LayoutWrappingEncoder;
 import ch.qos.logback.core.spi.ContextAwareBase;
+import ch.qos.logback.core.spi.FilterReply;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -27,7 +29,9 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
+import org.slf4j.Marker;
 import registry.agent.config.AgentConfig.Log;
 import registry.agent.metrics.Metrics;
 import registry.api.json.Json;
@@ -81,6 +85,9 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
         console.setName("console");
         attach(context, console, false);
         setLevel(context, Level.WARN);
+        var failoverFilter = new FailoverFilter();
+        failoverFilter.start();
+        context.addTurboFilter(failoverFilter);
         return ExecutionStatus.DO_NOT_INVOKE_NEXT_IF_ANY;
     }
 
@@ -315,6 +322,29 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
         public String doLayout(ILoggingEvent event) {
             Level minLevel = threshold(event.getLoggerName(), configured(getContext()));
             return event.getLevel().isGreaterOrEqual(minLevel) ? line(event, json) : "";
+        }
+    }
+
+    /**
+     * A filter that drops the errors that JRaft logs when a new leader cannot connect to a peer,
+     * except at trace level. They occur in every failover, because the previous leader is down.
+     */
+    private static final class FailoverFilter extends TurboFilter {
+        @Override
+        public FilterReply decide(
+                @Nullable Marker marker,
+                Logger logger,
+                Level level,
+                @Nullable String format,
+                Object @Nullable [] params,
+                @Nullable Throwable cause) {
+            boolean isExpected =
+                    level == Level.ERROR
+                            && format != null
+                            && logger.getName().startsWith(RAFT)
+                            && (format.startsWith("Fail to add a replicator")
+                                    || format.startsWith("Fail to add a learner replicator"));
+            return isExpected && !logger.isDebugEnabled() ? FilterReply.DENY : FilterReply.NEUTRAL;
         }
     }
 

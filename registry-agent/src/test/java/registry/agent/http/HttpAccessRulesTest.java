@@ -132,7 +132,7 @@ class HttpAccessRulesTest {
         var headers = Map.of("Host", "rebound.example", "X-Forwarded-Host", "localhost");
         assertThat(guards.hostError(HERE, headers::get))
                 .isEqualTo(
-                        "Host \"rebound.example\" is no name of this agent, see http_config.allowed_hosts");
+                        "Host \"rebound.example\" is not allowed; to allow it, add it to http_config.allowed_hosts");
     }
 
     @Test

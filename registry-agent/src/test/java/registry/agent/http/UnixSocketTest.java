@@ -137,7 +137,7 @@ class UnixSocketTest {
         try (var other = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
             other.bind(UnixDomainSocketAddress.of(socket));
             assertThatThrownBy(() -> start(socket))
-                    .hasMessageContaining(socket + ": another process listens there");
+                    .hasMessageContaining(socket + ": another process is listening on this socket");
             assertThat(socket).exists();
         }
         start(socket);
@@ -147,7 +147,7 @@ class UnixSocketTest {
         assertThat(socket).doesNotExist();
         Files.writeString(socket, "mine");
         assertThatThrownBy(() -> start(socket))
-                .hasMessageContaining(socket + ": there is a file that is no socket");
+                .hasMessageContaining(socket + ": the path exists and is not a socket");
         assertThat(socket).hasContent("mine");
     }
 
@@ -156,11 +156,11 @@ class UnixSocketTest {
         Path tooLong = dir.resolve("x".repeat(107 - dir.toString().length()));
         assertThatThrownBy(() -> start(tooLong))
                 .hasMessage(
-                        "http: listen unix %s: the path has 108 bytes, sockets allow 107"
+                        "http: listen unix %s: the path is 108 bytes long, but the limit for sockets is 107"
                                 .formatted(tooLong));
         assertThatThrownBy(() -> start(Path.of("/none/s")))
-                .hasMessage("http: listen unix /none/s: there is no directory /none");
+                .hasMessage("http: listen unix /none/s: directory does not exist: /none");
         assertThatThrownBy(() -> start(socket, "\"group\": \"nobodys\""))
-                .hasMessage("unix_sockets: this machine has no user or group \"nobodys\"");
+                .hasMessage("unix_sockets: unknown user or group \"nobodys\"");
     }
 }

@@ -95,6 +95,7 @@ class FailoverServerClientTest {
     @Test
     void writesHaveToNameTheirDatacenter() {
         var write = ServerRequest.of(KvEndpoint.PUT, "a").withBody(new byte[1]);
-        assertThatThrownBy(() -> any.call(write)).hasMessage("dc=any is for reads only");
+        assertThatThrownBy(() -> any.call(write))
+                .hasMessage("dc=any is only supported for reads; specify a datacenter for writes");
     }
 }

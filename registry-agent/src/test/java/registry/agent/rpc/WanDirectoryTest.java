@@ -262,7 +262,7 @@ class WanDirectoryTest {
         RpcClient client = clientOf(new Site("dc1", 0, datacenters, false));
         ServerRequest web = ServerRequest.of(HealthEndpoint.SERVICE, "web");
         assertThatThrownBy(() -> new FailoverServerClient(client).in("any").call(web))
-                .hasMessageContaining("have not answered yet");
+                .hasMessageContaining("have not responded yet");
 
         new Site("dc2", away.at.getPort(), Datacenters.NONE, false);
         await().until(() -> datacenters.missing() == null);

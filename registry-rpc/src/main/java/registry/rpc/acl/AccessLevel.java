@@ -4,11 +4,11 @@ import java.util.Arrays;
 import java.util.Locale;
 import java.util.Optional;
 
-/** What a rule grants; each one includes those before it. */
+/** The access that an ACL rule grants. Each level includes the levels before it. */
 public enum AccessLevel {
     DENY,
     READ,
-    /** Reading all keys below a prefix; only of keys. */
+    /** Permission to read all keys under a prefix. Valid only in key rules. */
     LIST,
     WRITE;
 

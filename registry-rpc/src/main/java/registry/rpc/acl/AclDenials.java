@@ -9,8 +9,8 @@ import registry.api.json.Strings;
 import registry.common.util.BoundedCache;
 
 /**
- * What this process has refused for want of a right, or would have refused with {@link
- * DefaultPolicy#DENY}. Used by any thread.
+ * A record of the requests that ACLs have denied in this process, or would have denied under {@link
+ * DefaultPolicy#DENY}. This class is thread-safe.
  */
 public final class AclDenials {
     private static final Logger log = LoggerFactory.getLogger(AclDenials.class);
@@ -19,7 +19,7 @@ public final class AclDenials {
 
     private record Seen(long count, long nanos) {}
 
-    /** A longer name is recorded as a prefix of this length. */
+    /** The length to which names are truncated. A truncated name is recorded as a prefix. */
     private static final int MAX_NAME_LENGTH = 512;
 
     private static final BoundedCache<Missing, Seen> COUNTS = new BoundedCache<>(8 << 20);
@@ -27,12 +27,12 @@ public final class AclDenials {
     private AclDenials() {}
 
     /**
-     * Requests of one token that lacked one right.
+     * A summary of the requests in which one token lacked one permission.
      *
-     * @param permission as {@code key:write}
-     * @param rule would allow them
-     * @param count answers from a cache are not counted
-     * @param secondsAgo when the last one was
+     * @param permission the missing permission, such as {@code key:write}
+     * @param rule a rule that would allow the requests
+     * @param count the number of requests, excluding those served from a cache
+     * @param secondsAgo the time since the latest request
      */
     public record Refusal(
             String accessorId,
@@ -43,8 +43,11 @@ public final class AclDenials {
             long secondsAgo) {}
 
     /**
-     * @param below whether the right is needed on every name that begins with its name
-     * @param refused false when the request is answered all the same
+     * Records a missing permission. If the request was allowed anyway, the first occurrence is
+     * logged as a warning.
+     *
+     * @param prefix whether the permission is required for all names that start with its name
+     * @param denied whether the request was actually denied
      */
     static void note(String accessor, Permission right, boolean below, boolean refused) {
         String name = Strings.truncate(right.name(), MAX_NAME_LENGTH);
@@ -62,7 +65,7 @@ public final class AclDenials {
         }
         if (first && !refused) {
             log.warn(
-                    "access would be refused: accessor={} right={} rule={}",
+                    "request would be denied by ACLs: accessor={} permission={} rule={}",
                     accessor,
                     missing.right(),
                     rule(missing));
@@ -75,7 +78,7 @@ public final class AclDenials {
         return new Rule(right.resource(), prefix, right.name(), right.access());
     }
 
-    /** The most frequent ones first. */
+    /** Returns all recorded denials, most frequent first. */
     public static List<Refusal> all() {
         long now = System.nanoTime();
         return COUNTS.toMap().entrySet().stream()

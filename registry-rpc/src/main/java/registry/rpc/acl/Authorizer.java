@@ -3,19 +3,19 @@ package registry.rpc.acl;
 import registry.api.ApiException;
 
 /**
- * Says what the holder of a token may do.
+ * The permission checks for one ACL token.
  *
- * @param accessor the AccessorID of the token, for errors and logs
- * @param rules by which answers are shared: tokens with equal rules see the same
+ * @param accessor the token's accessor ID, used in errors and logs
+ * @param rules the token's effective policy. Tokens with equal policies can share cached responses.
  */
 public record Authorizer(String accessor, CompiledPolicy rules) {
-    /** The accessor of requests without a token. */
+    /** The accessor ID of the anonymous token, which is used for requests without a token. */
     public static final String ANONYMOUS = "00000000-0000-0000-0000-000000000002";
 
     /** The accessor ID of every unknown secret while the default policy is {@code warn}. */
     public static final String UNKNOWN_ACCESSOR = "unknown token";
 
-    /** Decides while access control is off. */
+    /** The authorizer that is used when ACLs are disabled. */
     public static final Authorizer ALLOW_ALL = new Authorizer(ANONYMOUS, CompiledPolicy.ALL);
 
     public boolean allows(Permission right) {
@@ -23,18 +23,20 @@ public record Authorizer(String accessor, CompiledPolicy rules) {
     }
 
     /**
-     * @throws ApiException FORBIDDEN when the right is missing; the text names it
+     * Requires a permission.
+     *
+     * @throws ApiException {@code FORBIDDEN} if the permission is missing; the message names it
      */
     public void require(Permission right) {
         require(right, right.name());
     }
 
     /**
-     * Requires a right on something that was looked up.
+     * Requires a permission on an object whose name was looked up from the request.
      *
-     * @param asked how the request names it: the text says that in place of a name that the caller
-     *     may not read
-     * @throws ApiException as {@link #require(Permission)}
+     * @param requestedName the name or ID in the request. The error message uses it if the caller
+     *     may not read the object's name.
+     * @throws ApiException {@code FORBIDDEN} if the permission is missing
      */
     public void require(Permission right, String asked) {
         if (!allows(right)) {
@@ -44,8 +46,10 @@ public record Authorizer(String accessor, CompiledPolicy rules) {
     }
 
     /**
-     * @param asked as for {@link #require(Permission, String)}
-     * @throws ApiException FORBIDDEN when both rights are missing; the text names the first
+     * Requires at least one of two permissions.
+     *
+     * @param requestedName see {@link #require(Permission, String)}
+     * @throws ApiException {@code FORBIDDEN} if both are missing; the message names the first
      */
     public void requireEither(Permission right, Permission other, String asked) {
         if (!rules.grant(right) && !rules.grant(other)) {
@@ -54,15 +58,19 @@ public record Authorizer(String accessor, CompiledPolicy rules) {
     }
 
     /**
-     * @throws ApiException FORBIDDEN unless the right is granted on every name that begins with the
-     *     right's
+     * Requires a permission for all names that start with the permission's name.
+     *
+     * @throws ApiException {@code FORBIDDEN} if the permission is missing for any such name
      */
     public void requireBelow(Permission right) {
         requireBelow(right, right.name());
     }
 
     /**
-     * @param asked as for {@link #require(Permission, String)}
+     * Requires a permission for all names that start with the permission's name.
+     *
+     * @param requestedName the name to use in the error message
+     * @throws ApiException {@code FORBIDDEN} if the permission is missing for any such name
      */
     public void requireBelow(Permission right, String asked) {
         if (!rules.allowBelow(right)) {

@@ -12,24 +12,28 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.Strings;
 
 /**
- * What a set of policies allows. Immutable. Equal rules give equal decisions, so answers may be
- * shared by their tokens.
+ * The combined rules of a set of ACL policies. Instances are immutable. Equal instances make the
+ * same decisions, so their tokens can share cached responses.
  *
- * <p>The rule of exactly that name decides, else that of the longest prefix, else the default. Of
- * several rules about the same name or prefix DENY wins, then the larger access.
+ * <p>An exact match takes precedence, followed by the longest matching prefix, and then the default
+ * policy. Among rules for the same name or prefix, {@code deny} wins, followed by the highest
+ * access level.
  */
 public final class CompiledPolicy {
     public static final List<Rule> EVERYTHING = Rule.everywhere(AccessLevel.WRITE);
 
     public static final CompiledPolicy ALL = of(EVERYTHING, false);
 
-    /** By the resources' ordinals. */
+    /** The rules of each resource, indexed by its ordinal. */
     private final List<Names> resources;
 
-    /** The token whose missing rights are noted instead of missed; empty for none. */
+    /**
+     * The accessor ID under which missing permissions are recorded instead of enforced, or an empty
+     * string if they are enforced.
+     */
     private final String warned;
 
-    /** 0 until it is asked for. */
+    /** The cached hash code, or 0 if it has not been computed. */
     private int hash;
 
     private CompiledPolicy(Collection<Rule> rules, AccessLevel otherwise, String warned) {
@@ -37,14 +41,17 @@ public final class CompiledPolicy {
         resources = Arrays.stream(Resource.values()).map(resource -> new Names()).toList();
         rules.forEach(rule -> names(rule.resource()).add(rule));
         for (Resource resource : Resource.values()) {
-            // Whoever has no rule about tokens may not manage them, even if all else is allowed.
+            // Managing ACLs always requires an explicit rule, even if the default policy is allow.
             AccessLevel access = resource == Resource.ACL ? AccessLevel.DENY : otherwise;
             names(resource).prefixes().putIfAbsent("", new Rule(resource, true, "", access));
         }
     }
 
     /**
-     * @param allowed whether what no rule is about is allowed
+     * Compiles a set of rules.
+     *
+     * @param allowByDefault whether to allow access that no rule covers, except to the {@code acl}
+     *     resource
      */
     public static CompiledPolicy of(Collection<Rule> rules, boolean allowed) {
         return new CompiledPolicy(rules, allowed ? AccessLevel.WRITE : AccessLevel.DENY, "");
@@ -75,17 +82,22 @@ public final class CompiledPolicy {
         return grant(right) || isWarned(right, false);
     }
 
-    /** Whether the rules themselves grant the right; never noted as a refusal. */
+    /**
+     * Returns whether the rules grant a permission, ignoring warn mode. Does not record a denial.
+     */
     boolean grant(Permission right) {
         return deciding(right).access().includes(right.access());
     }
 
-    /** The rule that grants or denies the right; for the default one about all names. */
+    /**
+     * Returns the rule that grants or denies a permission. The default policy is represented as a
+     * rule with an empty prefix.
+     */
     public Rule deciding(Permission right) {
         return names(right.resource()).of(right.name());
     }
 
-    /** Whether the right is granted on every name that begins with the right's. */
+    /** Returns whether a permission is allowed for all names that start with its name. */
     public boolean allowBelow(Permission right) {
         return names(right.resource())
                         .below(right.name())
@@ -93,19 +105,29 @@ public final class CompiledPolicy {
                 || isWarned(right, true);
     }
 
-    /** Whether the rules hide nothing yet: what they do not grant is only noted. */
+    /**
+     * Returns whether this policy is in warn mode, in which missing permissions are recorded but
+     * not enforced.
+     */
     public boolean isOnlyWarning() {
         return !warned.isEmpty();
     }
 
-    /** Whether the right is granted on some name that begins with the right's; never noted. */
+    /**
+     * Returns whether the rules grant a permission for at least one name that starts with its name.
+     * Does not record a denial.
+     */
     public boolean grantSomeBelow(Permission right) {
         return names(right.resource())
                 .below(right.name())
                 .anyMatch(rule -> rule.access().includes(right.access()));
     }
 
-    /** Tokens are never open to all: who makes one now has its rights after the warnings too. */
+    /**
+     * Records a missing permission and returns true if warn mode allows it anyway. Warn mode never
+     * allows ACL management, because a token created now would keep its permissions once
+     * enforcement starts.
+     */
     private boolean isWarned(Permission right, boolean below) {
         if (warned.isEmpty() || right.resource() == Resource.ACL) {
             return false;
@@ -154,11 +176,15 @@ public final class CompiledPolicy {
             return rule == null ? covering(name) : rule;
         }
 
-        /** The rule of the longest prefix; the empty one always has a rule. */
+        /**
+         * Returns the rule with the longest prefix of a name. There is always a rule for the empty
+         * prefix.
+         */
         private Rule covering(String name) {
             Rule candidate = prefixes.floorEntry(name).getValue();
             while (!name.startsWith(candidate.name())) {
-                // What covers the name is no longer than what the two have in common.
+                // A matching prefix cannot be longer than the common prefix of the name and the
+                // candidate.
                 candidate =
                         prefixes.floorEntry(Strings.commonPrefix(name, candidate.name()))
                                 .getValue();
@@ -166,7 +192,7 @@ public final class CompiledPolicy {
             return candidate;
         }
 
-        /** The rules that decide about names with this prefix. */
+        /** Returns all rules that can apply to names with this prefix. */
         Stream<Rule> below(String prefix) {
             return Stream.of(
                             Stream.of(covering(prefix)),

@@ -4,11 +4,14 @@ import java.util.Arrays;
 import java.util.Locale;
 import java.util.Optional;
 
-/** What happens to requests that no rule is about. */
+/** The decision for requests that no ACL rule covers. */
 public enum DefaultPolicy {
     ALLOW,
     DENY,
-    /** Everything is allowed, and {@link AclDenials} notes what DENY would refuse. */
+    /**
+     * Allows everything except ACL management, and records in {@link AclDenials} the requests that
+     * {@link #DENY} would deny.
+     */
     WARN;
 
     public static Optional<DefaultPolicy> of(String word) {

@@ -1,10 +1,10 @@
 package registry.rpc.acl;
 
 /**
- * What a request needs: access to one object.
+ * The access to one object that a request requires.
  *
- * @param access READ, LIST or WRITE
- * @param name the object's; empty for a resource without names
+ * @param access {@code READ}, {@code LIST} or {@code WRITE}
+ * @param name the object's name, or an empty string for a resource without names
  */
 public record Permission(Resource resource, AccessLevel access, String name) {
     public static Permission read(Resource resource, String name) {
@@ -15,7 +15,7 @@ public record Permission(Resource resource, AccessLevel access, String name) {
         return new Permission(resource, AccessLevel.WRITE, name);
     }
 
-    /** As errors show it: {@code 'key:write' on "app/x"}. */
+    /** Returns the form that is used in error messages, such as {@code 'key:write' on "app/x"}. */
     @Override
     public String toString() {
         String right = "'" + resource + ":" + access + "'";

@@ -5,21 +5,26 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * What a token is given, in a form that agents ask the servers for.
+ * The effective policies of a token, as agents receive them from the servers.
  *
- * @param expirationTime as {@link registry.api.AclToken} has it
+ * @param policies the rule text of each policy
+ * @param expirationTime the expiration time in RFC 3339 format, or an empty string if the token
+ *     does not expire
  */
 public record ResolvedToken(
         String accessorId,
         List<String> policies,
         DefaultPolicy defaultPolicy,
         @JsonInclude(JsonInclude.Include.NON_EMPTY) String expirationTime) {
-    /** For agents without servers, which would delete the token. */
+    /**
+     * Returns whether the token has expired. Servers delete expired tokens, but an agent that
+     * cannot reach them must check its cached copy.
+     */
     public boolean hasExpired() {
         return !expirationTime.isEmpty() && Instant.now().isAfter(Instant.parse(expirationTime));
     }
 
-    /** The rules that it amounts to; takes some time. */
+    /** Parses and compiles the policies. This is expensive, so callers should cache the result. */
     public CompiledPolicy rules() {
         return CompiledPolicy.of(this);
     }

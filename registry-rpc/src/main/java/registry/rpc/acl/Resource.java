@@ -4,7 +4,7 @@ import java.util.Arrays;
 import java.util.Locale;
 import java.util.Optional;
 
-/** What rules are about. Source: Consul's rule language */
+/** The resource types in Consul's ACL rule language. */
 public enum Resource {
     AGENT(true),
     EVENT(true),
@@ -23,7 +23,10 @@ public enum Resource {
         this.named = named;
     }
 
-    /** Whether its rules are about a name or a prefix of names; the others have one rule. */
+    /**
+     * Returns whether rules for this resource apply to a name or prefix. Other resources have a
+     * single rule.
+     */
     public boolean isNamed() {
         return named;
     }

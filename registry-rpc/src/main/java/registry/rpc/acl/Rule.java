@@ -14,22 +14,24 @@ import registry.api.json.Json;
 import registry.common.hcl.HclParser;
 
 /**
- * One rule of a policy.
+ * One rule of an ACL policy.
  *
- * @param prefix whether it is about all names that begin with {@code name}
- * @param name empty, with {@code prefix}, for a resource without names
+ * @param prefix whether the rule applies to all names that start with {@code name}
+ * @param name the name or prefix. A resource without names uses the empty prefix.
  */
 public record Rule(Resource resource, boolean prefix, String name, AccessLevel access) {
     private static final String PREFIX = "_prefix";
 
-    /** Resources of Consul that do not exist here: their rules are kept as text only. */
+    /**
+     * The Consul resources that are not supported. Their rules are validated but have no effect.
+     */
     private static final Set<String> NOT_HERE = Set.of("mesh", "peering");
 
     /**
-     * Reads the rules of a policy before it is stored.
+     * Parses and validates the rules of a policy before it is stored.
      *
-     * @param text HCL, or JSON of the same shape; empty for no rules
-     * @throws ApiException REFUSED for the first thing that is wrong
+     * @param text the rules in HCL or JSON; may be empty
+     * @throws ApiException for the first syntax error, unknown name or invalid access level
      */
     public static List<Rule> parse(String text) {
         return parse(
@@ -39,7 +41,10 @@ public record Rule(Resource resource, boolean prefix, String name, AccessLevel a
                 });
     }
 
-    /** Like {@link #parse(String)}, but passes over names that Consul ignores. */
+    /**
+     * Parses rules like {@link #parse(String)}, but reports unknown names, which Consul ignores, to
+     * {@code onUnknown}.
+     */
     static List<Rule> parse(String text, Consumer<String> unknown) {
         var reader = new Reader(unknown);
         tree(text).properties().forEach(member -> reader.add(member.getKey(), member.getValue()));
@@ -97,7 +102,10 @@ public record Rule(Resource resource, boolean prefix, String name, AccessLevel a
             }
         }
 
-        /** JSON and repeated blocks may have a list of objects where one is meant. */
+        /**
+         * Returns a value as a list of objects. JSON and repeated HCL blocks can produce an array
+         * in place of a single object.
+         */
         private static Iterable<JsonNode> objects(String word, JsonNode value) {
             Iterable<JsonNode> objects = value.isArray() ? value : List.of(value);
             for (JsonNode object : objects) {
@@ -112,7 +120,7 @@ public record Rule(Resource resource, boolean prefix, String name, AccessLevel a
             for (var member : rule.properties()) {
                 switch (member.getKey()) {
                     case "policy" -> {}
-                    // There are no intentions here: what is said of them is kept as text only.
+                    // Intentions are not supported. The value is validated but has no effect.
                     case "intentions" -> access(resource, name, member.getValue());
                     default -> unknown.accept(member.getKey());
                 }

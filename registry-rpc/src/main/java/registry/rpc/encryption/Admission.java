@@ -48,9 +48,11 @@ public record Admission(
     public enum Tls {
         NOT_USED,
         NO_CERTIFICATE,
-        /** A certificate of the configured CA that does not name the servers of this datacenter. */
+        /**
+         * A certificate from the configured CA that is not valid for this datacenter's server name.
+         */
         CLIENT_CERTIFICATE,
-        /** A certificate of the configured CA that names the servers of this datacenter. */
+        /** A certificate from the configured CA that is valid for this datacenter's server name. */
         SERVER_CERTIFICATE
     }
 
@@ -83,7 +85,11 @@ public record Admission(
         };
     }
 
-    /** Returns whether a peer with these credentials may use the gossip port. */
+    /**
+     * Returns whether a peer may use the gossip port.
+     *
+     * @param key whether the peer proved that it has a gossip key
+     */
     public boolean admitsToGossip(boolean key) {
         return decide(Port.GOSSIP, new Credentials(key, Tls.NOT_USED)) != Role.NONE;
     }

@@ -8,8 +8,9 @@ import javax.crypto.spec.IvParameterSpec;
 import org.jspecify.annotations.Nullable;
 
 /**
- * ChaCha20-Poly1305 whose nonce is a counter: a key must be used with each number only once. Java's
- * quick compiler, which compiles an agent, makes it four times as fast as AES-GCM. Not thread-safe.
+ * ChaCha20-Poly1305 with a counter as the nonce. A counter value must never be reused with the same
+ * key. Under the C1 compiler, which agents use, this cipher is four times as fast as AES-GCM. This
+ * class is not thread-safe.
  */
 final class Aead {
     static final int TAG_BYTES = 16;
@@ -36,13 +37,13 @@ final class Aead {
         }
     }
 
-    /** Null for what is not authentic. */
+    /** Decrypts a message, or returns null if authentication fails. */
     byte @Nullable [] open(long number, byte[] associated, byte[] sealed, int offset, int length) {
         try {
             init(Cipher.DECRYPT_MODE, number, associated);
             return cipher.doFinal(sealed, offset, length);
         } catch (GeneralSecurityException e) {
-            return null; // also for the same number again
+            return null; // The cipher also rejects a repeated nonce.
         }
     }
 

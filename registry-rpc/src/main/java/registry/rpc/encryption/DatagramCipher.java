@@ -12,16 +12,18 @@ import registry.common.util.ByteArrays;
 import registry.common.util.LruMap;
 
 /**
- * Encrypts single datagrams. Each process has a random name and a key derived from it and the
- * keyring's. Datagrams are numbered, and a receiver accepts each number of a sender once, so that a
- * recorded heartbeat can't be replayed to keep a dead member alive.
+ * Encryption for individual datagrams. Each process has a random sender ID, and derives its
+ * encryption key from that ID and the gossip key. Datagrams have sequence numbers that a receiver
+ * accepts only once per sender, so a recorded heartbeat cannot be replayed to keep a dead member
+ * alive.
  *
  * <pre>
- * "RGU1", name of the sender (16), ID of the key (8), number (8), all authenticated; ciphertext
+ * header      "RGU1", sender ID (16 bytes), key ID (8), sequence number (8); authenticated
+ * ciphertext  the payload and the authentication tag
  * </pre>
  */
 public final class DatagramCipher {
-    /** Bytes that encryption adds. */
+    /** The number of bytes that encryption adds to a datagram. */
     public static final int OVERHEAD = 36 + Aead.TAG_BYTES;
 
     private static final int MAGIC = 0x52475531;
@@ -35,7 +37,7 @@ public final class DatagramCipher {
     private final Map<ByteBuffer, ReplayWindow> windows =
             Collections.synchronizedMap(new LruMap<>(KEPT));
 
-    /** Whose key it is. */
+    /** The inputs from which a sender's encryption key is derived. */
     private record Opener(ByteBuffer sender, GossipKey key) {}
 
     public DatagramCipher(Keyring ring) {
@@ -44,7 +46,10 @@ public final class DatagramCipher {
         ring.onRemoval(gone -> keys.clear());
     }
 
-    /** The bytes to send: encrypted with the primary key, or unchanged without encryption. */
+    /**
+     * Encrypts a datagram with the primary key. Returns the input unchanged if outgoing encryption
+     * is disabled.
+     */
     public byte[] seal(byte[] plain) {
         if (ring.speaksPlain()) {
             return plain;
@@ -58,7 +63,10 @@ public final class DatagramCipher {
         return ByteArrays.of(header, sealed);
     }
 
-    /** The plain text; null for what is not authentic, was seen before, or must not be plain. */
+    /**
+     * Decrypts a datagram. Returns null if it fails authentication, is a replay, or is unencrypted
+     * while encryption is required.
+     */
     public byte @Nullable [] open(byte[] datagram, int length) {
         ByteBuffer in = ByteBuffer.wrap(datagram, 0, length);
         if (length < HEADER || in.getInt(0) != MAGIC) {

@@ -7,7 +7,10 @@ import java.io.InputStream;
 import javax.crypto.SecretKey;
 import registry.common.util.ByteArrays;
 
-/** Decrypts what {@link EncryptedOutput} wrote; fails at the first byte that is not authentic. */
+/**
+ * A stream that decrypts the output of {@link EncryptedOutput}. Reading fails at the first frame
+ * that does not pass authentication.
+ */
 final class EncryptedInput extends InputStream {
     private final DataInputStream in;
     private final Aead aead;
@@ -41,13 +44,13 @@ final class EncryptedInput extends InputStream {
         }
         int length = high << 8 | in.readUnsignedByte();
         if (length <= Aead.TAG_BYTES || length > EncryptedOutput.MAX_PLAIN + Aead.TAG_BYTES) {
-            throw new IOException("encrypted frame of " + length + " bytes");
+            throw new IOException("invalid encrypted frame length: " + length + " bytes");
         }
         byte[] sealed = new byte[length];
         in.readFully(sealed);
         byte[] opened = aead.open(number++, ByteArrays.NONE, sealed, 0, length);
         if (opened == null) {
-            throw new IOException("encrypted frame is not authentic");
+            throw new IOException("encrypted frame failed authentication");
         }
         plain = new ByteArrayInputStream(opened);
         return true;

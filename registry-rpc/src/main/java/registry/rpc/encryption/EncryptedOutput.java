@@ -7,9 +7,10 @@ import javax.crypto.SecretKey;
 import registry.common.util.ByteArrays;
 
 /**
- * Frames of at most 16 KiB: length, then what {@link Aead} makes of them. They are numbered from 0,
- * so that none can be left out, repeated or moved. Each write makes a frame at least, so that small
- * ones need a buffer before this.
+ * A stream that encrypts data in length-prefixed {@link Aead} frames with at most 16 KiB of
+ * plaintext each. Frames are numbered from 0, so the receiver detects any that are dropped,
+ * replayed or reordered. Every write produces at least one frame, so callers should buffer small
+ * writes.
  */
 final class EncryptedOutput extends FilterOutputStream {
     static final int MAX_PLAIN = 16 << 10;

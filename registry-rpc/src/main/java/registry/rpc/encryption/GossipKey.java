@@ -12,8 +12,8 @@ import javax.crypto.spec.HKDFParameterSpec;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A key of the keyring. The keys that encrypt are derived from it (HKDF-SHA256, RFC 5869). Its ID
- * names it on the wire and in the log, and reveals nothing of it.
+ * A key in the gossip keyring. Encryption keys are derived from it with HKDF-SHA256 (RFC 5869). Its
+ * ID identifies it on the wire and in logs without revealing the key.
  */
 public final class GossipKey {
     private final byte[] raw;
@@ -25,8 +25,10 @@ public final class GossipKey {
     }
 
     /**
-     * @param base64 of 16, 24 or 32 bytes
-     * @throws IllegalArgumentException with a text for the user, which does not show the key
+     * Parses a key.
+     *
+     * @param base64 the Base64 encoding of 16, 24 or 32 bytes
+     * @throws IllegalArgumentException if the key is invalid; the message does not contain the key
      */
     public static GossipKey of(String base64) {
         byte[] raw;
@@ -41,7 +43,7 @@ public final class GossipKey {
         return new GossipKey(raw);
     }
 
-    /** Base64, as users know it. */
+    /** Returns the key in Base64, as it appears in the configuration. */
     String text() {
         return Base64.getEncoder().encodeToString(raw);
     }
@@ -50,16 +52,17 @@ public final class GossipKey {
         return id;
     }
 
-    /** For the log. */
+    /** Formats a key ID in hexadecimal for messages. */
     static String name(long id) {
         return HexFormat.of().toHexDigits(id);
     }
 
-    /** A key of 256 bits for one purpose. */
+    /** Derives a 256-bit key for one purpose. */
     SecretKey derive(String purpose, byte[] salt) {
         try {
             byte[] info = ("registry gossip " + purpose).getBytes(StandardCharsets.US_ASCII);
-            // Without its provider Java would load all others, too, to see whether they have it.
+            // Naming the provider prevents the JDK from loading all other providers to search for
+            // the algorithm.
             return KDF.getInstance("HKDF-SHA256", "SunJCE")
                     .deriveKey(
                             "ChaCha20",

@@ -43,7 +43,7 @@ public final class Handshake {
     private static final int MAC_BYTES = 32;
     private static final SecureRandom RANDOM = new SecureRandom();
 
-    /** The first byte of the answer. */
+    /** The first byte of the server's reply. The ordinal is part of the wire format. */
     private enum Reply {
         GONE,
         ACCEPTED,
@@ -54,9 +54,9 @@ public final class Handshake {
     }
 
     /**
-     * A connection after its handshake.
+     * The streams of a connection after its handshake.
      *
-     * @param key null for plain text
+     * @param key the gossip key that was used, or null if the connection is not encrypted
      */
     public record Session(InputStream in, OutputStream out, @Nullable GossipKey key) {}
 
@@ -81,7 +81,10 @@ public final class Handshake {
         }
     }
 
-    /** Thrown when the two ends have no key in common. The connection is still usable. */
+    /**
+     * An exception indicating that the two sides have no key in common. The connection is still
+     * usable.
+     */
     public static final class NoCommonKeyException extends HandshakeRejectedException {
         private static final long serialVersionUID = 1L;
 
@@ -110,12 +113,14 @@ public final class Handshake {
         if (reply != Reply.ACCEPTED) {
             throw new NoCommonKeyException(
                     reply == Reply.UNKNOWN_KEY
-                            ? "No installed keys could decrypt the message: \"registry keyring -install=KEY\" on both sides installs a common one"
-                            : "the agent there has no key, and this node has one (encrypt)");
+                            ? "No installed keys could decrypt the message: run \"registry keyring "
+                                    + "-install=KEY\" on both sides to install a common key"
+                            : "this node has a gossip key (encrypt), but the peer has none");
         }
         int place = in.readUnsignedByte();
         if (place >= keys.size()) {
-            throw new HandshakeRejectedException("the agent there names no key of this one");
+            throw new HandshakeRejectedException(
+                    "the peer selected a gossip key that was not offered");
         }
         GossipKey key = keys.get(place);
         byte[] theirs = bytes(in, NONCE_BYTES);
@@ -130,15 +135,22 @@ public final class Handshake {
         return session(key, salt, rawIn, "answer", rawOut, "dial");
     }
 
-    /** The client's side of a node that sends plain text: asks whether that is accepted. Blocks. */
+    /**
+     * Checks whether the server accepts unencrypted traffic. Used instead of {@link #dial} by a
+     * node that does not encrypt. Blocks.
+     *
+     * @throws HandshakeRejectedException if the server requires encryption
+     */
     public static void ask(InputStream rawIn, OutputStream rawOut) throws IOException {
         greet(rawOut, new long[0], nonce());
         switch (reply(new DataInputStream(rawIn))) {
             case PLAIN_IS_FINE -> {}
             case ONLY_SEALED ->
                     throw new HandshakeRejectedException(
-                            "the agent there encrypts, and this node has no key (encrypt)");
-            default -> throw new IOException("no answer of a member");
+                            "the peer requires encryption, but this node does not use a gossip key (encrypt)");
+            default ->
+                    throw new IOException(
+                            "unexpected handshake reply; check that the address is a gossip port");
         }
     }
 
@@ -167,7 +179,8 @@ public final class Handshake {
         }
         if (!ring.isOn()) {
             send(rawOut, Reply.NO_KEYS_HERE);
-            throw new NoCommonKeyException("it has a key (encrypt), and this node has none");
+            throw new NoCommonKeyException(
+                    "the peer has a gossip key (encrypt), but this node has none");
         }
         int place = 0;
         while (place < ids.length - 1 && ring.find(ids[place]) == null) {
@@ -177,7 +190,7 @@ public final class Handshake {
         if (key == null) {
             send(rawOut, Reply.UNKNOWN_KEY);
             throw new NoCommonKeyException(
-                    "its key %s is not in the keyring of this node"
+                    "the peer's gossip key %s is not in this node's keyring"
                             .formatted(GossipKey.name(ids[place])));
         }
         byte[] mine = nonce();
@@ -191,11 +204,11 @@ public final class Handshake {
         rawOut.flush();
         byte[] proof = in.readNBytes(MAC_BYTES);
         if (proof.length == 0) {
-            return null; // only a probe
+            return null; // The client only probed the port.
         }
         if (!MessageDigest.isEqual(proof, mac(key.derive("dial proof", salt), salt))) {
             throw new HandshakeRejectedException(
-                    "it does not have the key %s that it names"
+                    "the peer did not prove that it has gossip key %s"
                             .formatted(GossipKey.name(key.id())));
         }
         return session(key, salt, rawIn, "dial", rawOut, "answer");

@@ -2,7 +2,7 @@ package registry.rpc.encryption;
 
 import java.io.IOException;
 
-/** The other end of a connection does not let this node in, or is not let in. */
+/** An exception indicating that either side rejected a connection during the handshake. */
 public class HandshakeRejectedException extends IOException {
     private static final long serialVersionUID = 1L;
 

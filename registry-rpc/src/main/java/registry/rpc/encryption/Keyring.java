@@ -18,9 +18,9 @@ import registry.common.net.IpNetwork;
 import registry.common.os.DurableFiles;
 
 /**
- * The keys of this node, for gossip and port 8300. The first, the primary one, encrypts; all of
- * them decrypt. A change is written to disk before it takes effect. One lock, which only changes
- * take; readers see an immutable list.
+ * This node's gossip keys, which protect gossip and the RPC port. The first key is the primary key
+ * and is used for encryption; all keys can decrypt. If there is a keyring file, a change is written
+ * to it before taking effect. This class is thread-safe, and reads do not lock.
  */
 public final class Keyring {
     private static final Logger log = LoggerFactory.getLogger(Keyring.class);
@@ -34,13 +34,15 @@ public final class Keyring {
     private volatile boolean provisional;
 
     /**
-     * What is configured.
+     * The gossip encryption settings.
      *
-     * @param encrypt the first key in base64, or empty; what the file holds takes precedence
-     * @param verifyIncoming false: plain text is accepted too
-     * @param verifyOutgoing false: this node sends plain text
-     * @param required whether there has to be a key
-     * @param allowedNetworks where other members may be; none for anywhere
+     * @param encrypt the initial key in Base64, or an empty string; the keyring file takes
+     *     precedence
+     * @param verifyIncoming whether unencrypted incoming traffic is rejected
+     * @param verifyOutgoing whether outgoing traffic is encrypted
+     * @param required whether startup fails if there is no key
+     * @param keyringFile whether the keyring is stored on disk
+     * @param allowedNetworks the networks from which members may connect, or an empty list for any
      */
     public record Config(
             String encrypt,
@@ -80,7 +82,9 @@ public final class Keyring {
         }
         if (config.required() && keys.isEmpty()) {
             throw new IOException(
-                    "encrypt_verify_incoming or encrypt_verify_outgoing is set, but there is no key: set encrypt (\"registry keygen\" makes one), or remove both");
+                    "encrypt_verify_incoming or encrypt_verify_outgoing is set, but there "
+                            + "is no key: set encrypt (generate a key with \"registry keygen\"), or "
+                            + "remove both settings");
         }
         if (!encrypt.isEmpty() && !keys.getFirst().equals(GossipKey.of(encrypt))) {
             log.warn(
@@ -96,7 +100,10 @@ public final class Keyring {
         return file.resolveSibling(file.getFileName() + ".provisional");
     }
 
-    /** Identifies the keys, so that the marker does not apply to a file that was edited since. */
+    /**
+     * Returns a fingerprint of the keys, so that the provisional marker does not apply to a file
+     * that has since been edited.
+     */
     private static byte[] fingerprint(List<GossipKey> keys) {
         return Json.write(keys.stream().map(GossipKey::id).toList());
     }
@@ -123,7 +130,7 @@ public final class Keyring {
         }
     }
 
-    /** Encrypts nothing. */
+    /** Returns an empty keyring, which disables encryption. */
     public static Keyring off() {
         return new Keyring(List.of(), null, new Config("", false, false, false, false, List.of()));
     }
@@ -138,7 +145,9 @@ public final class Keyring {
         }
     }
 
-    /** When it returns the ring is on the disk, whole, and never was readable by others. */
+    /**
+     * Replaces the keyring file atomically and durably. The file is never readable by other users.
+     */
     private static void write(@Nullable Path file, List<GossipKey> keys) throws IOException {
         if (file != null) {
             DurableFiles.replace(file, Json.write(keys.stream().map(GossipKey::text).toList()));
@@ -154,7 +163,7 @@ public final class Keyring {
         return !keys.isEmpty();
     }
 
-    /** Whether plain text is neither sent nor accepted. */
+    /** Returns whether unencrypted traffic is neither sent nor accepted. */
     public boolean isStrict() {
         return isOn() && config.verifyIncoming() && config.verifyOutgoing();
     }
@@ -173,12 +182,12 @@ public final class Keyring {
         return !isOn() || !config.verifyOutgoing();
     }
 
-    /** Only while it is on. */
+    /** Returns the primary key. Must not be called on an empty keyring. */
     public GossipKey primary() {
         return keys.getFirst();
     }
 
-    /** The primary one first. */
+    /** Returns all keys, starting with the primary key. */
     public List<GossipKey> all() {
         return keys;
     }
@@ -187,16 +196,17 @@ public final class Keyring {
         return keys.stream().filter(key -> key.id() == id).findFirst().orElse(null);
     }
 
-    /** Base64, the primary one first. */
+    /** Returns all keys in Base64, starting with the primary key. */
     public List<String> keys() {
         return keys.stream().map(GossipKey::text).toList();
     }
 
     /**
-     * Adds a key that decrypts and does not encrypt yet.
+     * Adds a key for decryption without making it the primary key. Does nothing if the key is
+     * already installed.
      *
-     * @throws IOException when it can't be kept
-     * @throws IllegalArgumentException for what is no key; so do the others
+     * @throws IOException if the keyring file cannot be written
+     * @throws IllegalArgumentException if the key is invalid
      */
     public synchronized void install(String base64) throws IOException {
         GossipKey key = GossipKey.of(base64);
@@ -207,7 +217,11 @@ public final class Keyring {
         }
     }
 
-    /** Makes an installed key the primary one. */
+    /**
+     * Makes an installed key the primary key.
+     *
+     * @throws IllegalArgumentException if the key is invalid or not installed
+     */
     public synchronized void use(String base64) throws IOException {
         GossipKey key = GossipKey.of(base64);
         var next = new ArrayList<>(keys);
@@ -218,7 +232,12 @@ public final class Keyring {
         change(next);
     }
 
-    /** Takes out a key that is not the primary one; what is sealed with it opens no more. */
+    /**
+     * Removes a key, after which messages encrypted with it are rejected. Does nothing if the key
+     * is not installed.
+     *
+     * @throws IllegalArgumentException if the key is invalid or is the primary key
+     */
     public synchronized void remove(String base64) throws IOException {
         GossipKey key = GossipKey.of(base64);
         if (key.equals(primary())) {

@@ -2,14 +2,17 @@ package registry.rpc.encryption;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 
-/** Accepts each number of one sender once, and no old ones. */
+/**
+ * A sliding window for replay protection. It accepts each sequence number of a sender once, and
+ * rejects numbers that are 64 or more behind the highest one.
+ */
 final class ReplayWindow {
     private static final int WIDTH = 64;
 
     @GuardedBy("this")
     private long highest = -1;
 
-    private long seen; // bit n: highest - n
+    private long seen; // Bit n is set if highest - n was accepted.
 
     synchronized boolean accepts(long number) {
         if (number < 0) {

@@ -1,6 +1,4 @@
-/**
- * What only holders of a cluster's key can read, forge or join: gossip, and port 8300 without TLS.
- */
+/** Authentication and encryption with the gossip key, used for gossip and for the RPC port. */
 @NullMarked
 package registry.rpc.encryption;
 

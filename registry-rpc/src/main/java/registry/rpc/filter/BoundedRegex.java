@@ -7,8 +7,8 @@ import java.util.Deque;
 import java.util.regex.Matcher;
 
 /**
- * Compiles regular expressions from clients. RE2/J matches in linear time, but two kinds of
- * expression must never reach its compiler, so they are found by a scan beforehand:
+ * A compiler for untrusted regular expressions. RE2/J matches in linear time, but two kinds of
+ * expression must never reach its compiler, so a scan rejects them first:
  *
  * <ol>
  *   <li>Nested repetitions multiply the size of the compiled program without limit.
@@ -17,7 +17,10 @@ import java.util.regex.Matcher;
  * </ol>
  */
 public final class BoundedRegex {
-    /** Matching recurses as deep as the program is long: 3,900 overflow a stack of 1 MB. */
+    /**
+     * The maximum program size, in instructions. The recursion depth of matching grows with the
+     * program size, and 3,900 instructions overflow a 1 MB stack.
+     */
     static final long MAX_SIZE = 2_000;
 
     private static final int MAX_DEPTH = 100;
@@ -45,7 +48,7 @@ public final class BoundedRegex {
     /** The size of the expression that a repetition at this position would apply to. */
     private long operandSize;
 
-    /** The size of each enclosing group up to its open child. */
+    /** The size of each enclosing group, counted up to the start of its open subgroup. */
     private final Deque<Long> enclosingSizes = new ArrayDeque<>();
 
     private boolean foldsCase;
@@ -135,7 +138,8 @@ public final class BoundedRegex {
     }
 
     /**
-     * Reads a literal. The result is exact above U+01FF, which is enough to find unfoldable ones.
+     * Reads a literal character. The result is exact only above U+01FF, which is enough to detect
+     * the characters that cannot be case-folded.
      */
     private int nextCharacter() {
         if (accept(HEX_ESCAPE)) {

@@ -2,7 +2,7 @@ package registry.rpc.filter;
 
 import java.util.List;
 
-/** A filter as it was written. */
+/** The syntax tree of a filter expression. */
 sealed interface Expression {
     record Or(List<Expression> operands) implements Expression {}
 
@@ -11,8 +11,10 @@ sealed interface Expression {
     record Not(Expression of) implements Expression {}
 
     /**
-     * @param selector names from the row inwards, at least one
-     * @param value empty where the operator takes none
+     * A comparison of a selected field with a value.
+     *
+     * @param selector the path of field names, starting at the row; never empty
+     * @param value the operand, or an empty string if the operator has none
      */
     record Match(List<String> selector, Operator operator, boolean negated, String value)
             implements Expression {
@@ -20,7 +22,7 @@ sealed interface Expression {
             return String.join(".", selector);
         }
 
-        /** The operator as Consul's refusals call it. */
+        /** Returns the operator's name as it appears in Consul's error messages. */
         String operatorText() {
             if (operator == Operator.IS_EMPTY) {
                 return negated ? "Is Not Empty" : "Is Empty";
@@ -29,7 +31,9 @@ sealed interface Expression {
         }
     }
 
-    /** What a match asks; {@code contains} is {@code in} with its sides swapped. */
+    /**
+     * The operator of a match. {@code contains} is parsed as {@code in} with the operands swapped.
+     */
     enum Operator {
         EQUAL("Equal"),
         IN("In"),

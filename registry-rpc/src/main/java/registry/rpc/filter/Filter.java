@@ -25,15 +25,15 @@ import registry.rpc.filter.Expression.Operator;
 import registry.rpc.filter.Expression.Or;
 
 /**
- * Makes the test of a record out of a filter. Selectors are the names that members have in JSON.
- * Source: Consul 1.9.8
+ * A compiler from filter expressions to predicates on records. Selectors are the JSON field names.
+ * The behavior follows Consul 1.9.8.
  */
 public final class Filter {
     private static final String REFUSED = "Failed to create boolean expression evaluator: ";
 
     private static final Duration LIMIT = Duration.ofSeconds(2);
 
-    /** Members that no filter may ask. */
+    /** The fields that filters cannot select. */
     private static final List<String> HIDDEN =
             List.of("ContentHash", "CreateIndex", "Definition", "ModifyIndex");
 
@@ -55,17 +55,18 @@ public final class Filter {
     private Filter() {}
 
     /**
-     * The predicate for {@code text}; an empty text accepts every record.
+     * Compiles a filter. An empty filter matches every record. The predicate throws {@link
+     * ApiException} once its evaluations have taken more than two seconds in total.
      *
-     * @throws ApiException with Consul's message when it is not a filter, or names a member that
-     *     the records do not have
+     * @throws ApiException if the filter is invalid or selects a field that the records do not have
      */
     public static <T> Predicate<T> of(String text, Class<T> type) {
         if (text.isEmpty()) {
             return row -> true;
         }
-        // A compiled filter can take a thousand times the memory of its text. Thousands of blocking
-        // queries may wait, so the garbage collector may drop it between evaluations.
+        // A compiled filter can take a thousand times as much memory as its text, and thousands of
+        // blocking queries may be waiting. A weak reference lets the garbage collector drop it
+        // between evaluations.
         var compiled = new AtomicReference<>(new WeakReference<>(compile(text, type)));
         return limited(row -> {
             Predicate<Object> test = compiled.get().get();
@@ -85,7 +86,10 @@ public final class Filter {
         }
     }
 
-    /** The same test until it has taken too long for all records together. */
+    /**
+     * Wraps a predicate so that it fails once its total evaluation time exceeds {@link
+     * #EVALUATION_TIMEOUT}.
+     */
     private static <T> Predicate<T> limited(Predicate<Object> test) {
         var worked = new AtomicLong();
         return row -> {
@@ -93,7 +97,8 @@ public final class Filter {
             boolean taken = test.test(row);
             if (worked.addAndGet(System.nanoTime() - begin) > LIMIT.toNanos()) {
                 throw ApiException.badRequest(
-                        "the filter needs more than %d s for this data", LIMIT.toSeconds());
+                        "filter evaluation timed out after %d s; simplify the filter",
+                        LIMIT.toSeconds());
             }
             return taken;
         };
@@ -127,7 +132,7 @@ public final class Filter {
         };
     }
 
-    /** The test of a record's member that stands at {@code depth} of the selector. */
+    /** Compiles a match on the record field that the selector names at position {@code depth}. */
     private static Predicate<Object> member(Match match, int depth, JavaType record)
             throws FilterParser.FilterSyntaxException {
         AnnotatedMember member =
@@ -141,7 +146,9 @@ public final class Filter {
         return row -> test.test(member.getValue(row));
     }
 
-    /** The test of a value, to which the selector leads before {@code depth}. */
+    /**
+     * Compiles a match on the value that the first {@code depth} elements of the selector lead to.
+     */
     private static Predicate<@Nullable Object> value(Match match, int depth, JavaType type)
             throws FilterParser.FilterSyntaxException {
         boolean negated = match.negated();
@@ -179,7 +186,10 @@ public final class Filter {
         throw notValid(match);
     }
 
-    /** The keys of a map, or the value of the key that the selector has. */
+    /**
+     * Compiles a match on a map's keys or, if the selector continues, on the value of the selected
+     * key.
+     */
     private static Predicate<@Nullable Object> map(Match match, int depth, JavaType values)
             throws FilterParser.FilterSyntaxException {
         if (depth == match.selector().size()) {
@@ -194,7 +204,10 @@ public final class Filter {
         };
     }
 
-    /** Texts in a list, or any of its records. */
+    /**
+     * Compiles a match on a collection. If the selector continues into a collection of records, the
+     * match succeeds if any record matches.
+     */
     private static Predicate<@Nullable Object> collection(Match match, int depth, JavaType elements)
             throws FilterParser.FilterSyntaxException {
         boolean texts = elements.hasRawClass(String.class);

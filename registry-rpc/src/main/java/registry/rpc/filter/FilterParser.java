@@ -11,17 +11,20 @@ import registry.rpc.filter.Expression.Not;
 import registry.rpc.filter.Expression.Operator;
 import registry.rpc.filter.Expression.Or;
 
-/** Reads a filter in one pass with bounded recursion. */
+/**
+ * A single-pass recursive descent parser for filter expressions, with limits on length and nesting
+ * depth.
+ */
 final class FilterParser {
     static final int MAX_LENGTH = 64 << 10;
 
-    /** Of parentheses and negations inside each other. */
+    /** The maximum nesting depth of parentheses and negations. */
     static final int MAX_DEPTH = 16;
 
-    /** The limit for all regular expressions of a filter together. */
+    /** The maximum combined size of a filter's regular expressions, in instructions. */
     private static final int MAX_REGEX_SIZE = 5_000;
 
-    /** Why a text is no filter. */
+    /** An exception indicating that a filter expression is invalid. */
     static final class FilterSyntaxException extends Exception {
         private static final long serialVersionUID = 1L;
 
@@ -34,7 +37,10 @@ final class FilterParser {
         }
     }
 
-    /** A name; a number; a text in backquotes, as it stands, or in quotes, with escapes; a sign. */
+    /**
+     * The token syntax: a name, a number, a raw string in backticks, a quoted string with escapes,
+     * or a symbol.
+     */
     private static final Pattern TOKEN =
             Pattern.compile(
                     "(?<name>[a-zA-Z][a-zA-Z0-9_]*)"
@@ -45,7 +51,10 @@ final class FilterParser {
 
     private static final Pattern BLANKS = Pattern.compile("[ \\t\\r\\n]*");
 
-    /** What follows a selector, of which "not" may be the name. */
+    /**
+     * The tokens that can follow a selector. If one of them follows {@code not}, then {@code not}
+     * is a field name.
+     */
     private static final Set<String> AFTER_SELECTOR =
             Set.of("==", "!=", "in", "is", "contains", "matches", ".", "[");
 
@@ -57,10 +66,14 @@ final class FilterParser {
     }
 
     /**
-     * @param at where it begins in the filter
+     * A lexical token.
+     *
+     * @param offset the position in the filter at which the token starts
      */
     private record Token(Type type, String text, int at) {
-        /** Whether this is a word or a sign of the language; the same in quotes is a value. */
+        /**
+         * Returns whether this token is the given keyword or symbol. A quoted string never matches.
+         */
         boolean is(String word) {
             return text.equals(word) && type != Type.VALUE;
         }
@@ -78,13 +91,13 @@ final class FilterParser {
     static Expression parse(String text) throws FilterSyntaxException {
         if (text.length() > MAX_LENGTH) {
             throw new FilterSyntaxException(
-                    "the expression has %d characters, at most %d are read"
+                    "expression is too long (%d > %d characters)"
                             .formatted(text.length(), MAX_LENGTH));
         }
         var parser = new FilterParser(tokens(text));
         Expression expression = parser.or();
         if (parser.peek().type() != Type.END) {
-            throw parser.expected("\"and\", \"or\" or the end");
+            throw parser.expected("\"and\", \"or\" or end of input");
         }
         return expression;
     }
@@ -98,8 +111,7 @@ final class FilterParser {
             at = blanks.end();
             if (!token.region(at, text.length()).lookingAt()) {
                 throw new FilterSyntaxException(
-                        "character %d: neither a name nor a number, put values in quotes"
-                                .formatted(at + 1));
+                        "character %d: invalid token; values must be quoted".formatted(at + 1));
             }
             String quoted = token.group("text");
             String value = quoted == null ? token.group("raw") : quoted.translateEscapes();
@@ -140,7 +152,8 @@ final class FilterParser {
         }
         next++;
         if (++depth > MAX_DEPTH) {
-            throw new FilterSyntaxException("more than " + MAX_DEPTH + " levels inside each other");
+            throw new FilterSyntaxException(
+                    "expression is nested more than " + MAX_DEPTH + " levels deep");
         }
         Expression inner = not ? new Not(unary()) : or();
         depth--;
@@ -178,13 +191,16 @@ final class FilterParser {
         return new Match(selector(), Operator.IN, negated, value);
     }
 
-    /** Names with dots between them, or in brackets and quotes. */
+    /**
+     * Parses a selector, whose names are separated by dots or written as quoted strings in
+     * brackets.
+     */
     private List<String> selector() throws FilterSyntaxException {
         var names = new ArrayList<String>();
         do {
             names.add(take(Type.NAME, "a name"));
             while (take("[")) {
-                names.add(take(Type.VALUE, "a text in quotes"));
+                names.add(take(Type.VALUE, "a quoted string"));
                 require("]");
             }
         } while (take("."));
@@ -202,7 +218,7 @@ final class FilterParser {
         regexSize += BoundedRegex.size(regex);
         if (regexSize > MAX_REGEX_SIZE) {
             throw new FilterSyntaxException(
-                    "the regular expressions are too large: together they have more than %d steps"
+                    "regular expressions are too large: their combined size exceeds %d instructions"
                             .formatted(MAX_REGEX_SIZE));
         }
         return regex;
@@ -237,6 +253,8 @@ final class FilterParser {
                         .formatted(
                                 peek().at() + 1,
                                 what,
-                                peek().type() == Type.END ? "the end" : '"' + peek().text() + '"'));
+                                peek().type() == Type.END
+                                        ? "end of input"
+                                        : '"' + peek().text() + '"'));
     }
 }

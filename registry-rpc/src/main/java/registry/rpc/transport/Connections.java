@@ -26,21 +26,24 @@ import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
 
 /**
- * The connections of this process in both directions, and the sockets whose handshake is not
- * complete yet. One timer ends what has timed out: handshakes, calls, and connections on which
- * nothing comes.
+ * The set of incoming and outgoing connections of a transport, including sockets whose handshake is
+ * in progress. A single timer thread enforces the timeouts of handshakes, calls and unresponsive
+ * connections. This class is thread-safe.
  */
 final class Connections implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Connections.class);
 
-    /** Incoming ones. */
+    /** The maximum number of incoming connections. */
     static final int MAX = Math.min(4096, FileDescriptorLimit.share(3));
 
     private static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private static final long PING_NANOS = TimeUnit.MILLISECONDS.toNanos(2_500);
 
-    /** Later at the end that was dialled: else both would ping at once, each time. */
+    /**
+     * The ping interval on the accepting side. It is longer than on the dialing side, so that the
+     * two sides do not always ping at the same time.
+     */
     private static final long DIALLED_PING_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     private static final long SILENT_NANOS = TimeUnit.SECONDS.toNanos(5);
@@ -51,13 +54,16 @@ final class Connections implements AutoCloseable {
     private final Keyring keys;
     private final Set<PeerConnection> open = ConcurrentHashMap.newKeySet();
 
-    /** Incoming connections of protocols that allow one for each peer, by the peer's ID. */
+    /** The incoming connections of protocols that allow only one per peer, by peer ID. */
     private final ConcurrentMap<String, PeerConnection> onePerPeer = new ConcurrentHashMap<>();
 
-    /** Sockets without a complete handshake, and when they are closed for that. */
+    /** The sockets whose handshake is in progress, with their {@link System#nanoTime} deadlines. */
     private final ConcurrentMap<Socket, Long> handshakes = new ConcurrentHashMap<>();
 
-    /** Why the last connection with an address was refused, until one is not. */
+    /**
+     * The reason for the last rejected handshake with each address. A successful handshake removes
+     * the entry.
+     */
     private final Map<InetAddress, String> refusals =
             Collections.synchronizedMap(new LruMap<>(256));
 
@@ -68,7 +74,9 @@ final class Connections implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * @param cluster ID of this node's cluster, empty while there is none; read for each handshake
+     * Creates an empty set and starts its timer thread.
+     *
+     * @param cluster supplies this node's cluster ID, or an empty string if it has none yet
      */
     Connections(Supplier<String> cluster, Keyring keys) {
         this.cluster = cluster;
@@ -109,12 +117,15 @@ final class Connections implements AutoCloseable {
         return !isOwnCluster(connection.cluster(), connection.protocol());
     }
 
-    /** Refuses a copy of a peer's disk on another host while the peer itself is connected. */
+    /**
+     * Rejects a connection if the same peer ID is already active on another host, which indicates a
+     * cloned data directory.
+     */
     void refuseCopy(String peer, Socket socket) throws HandshakeRejectedException {
         PeerConnection known = onePerPeer.get(peer);
         if (known != null && known.isFromElsewhere(socket, System.nanoTime() - HEARD_NANOS)) {
             throw new HandshakeRejectedException(
-                    "a copy of the disk of the server at " + known.host());
+                    "peer uses a copy of the data directory of the server at " + known.host());
         }
     }
 
@@ -126,8 +137,9 @@ final class Connections implements AutoCloseable {
      * Starts a connection whose handshake is complete.
      *
      * @param role the role of an incoming peer, or null for an outgoing connection
-     * @param ended called once, before the protocol's handler is
-     * @throws SocketTimeoutException when the handshake took too long
+     * @param onClose called once when the connection closes, before the protocol's handler is
+     *     notified
+     * @throws SocketTimeoutException if the handshake has timed out
      */
     PeerConnection start(
             PeerHandshake theirs,
@@ -137,7 +149,7 @@ final class Connections implements AutoCloseable {
             Runnable ended)
             throws IOException {
         if (handshakes.remove(stream.socket()) == null) {
-            throw new SocketTimeoutException("handshake");
+            throw new SocketTimeoutException("handshake timed out");
         }
         String peer = theirs.from();
         var self = new PeerConnection[1];
@@ -156,7 +168,8 @@ final class Connections implements AutoCloseable {
         self[0] = connection;
         refusals.remove(stream.socket().getInetAddress());
         if (role != null && protocol.isOfServers()) {
-            // The handler learns of the old one's end before the first frame of the new one.
+            // Close the old connection first, so that the handler sees it close before the first
+            // frame of the new one.
             PeerConnection old = onePerPeer.put(peer, connection);
             if (old != null) {
                 old.close(new IOException("replaced by a newer connection"));
@@ -194,15 +207,20 @@ final class Connections implements AutoCloseable {
     }
 
     /**
-     * Logs a refusal, each reason once in half a minute for each address: the other end tries again
-     * for ever.
+     * Records and logs a rejected handshake. Each reason is logged at most once per 30 seconds and
+     * address, because the dialing side retries indefinitely.
      */
     void warn(String what, Exception why, Socket socket) {
         refusals.put(socket.getInetAddress(), String.valueOf(why.getMessage()));
-        // What follows a colon is the peer's: it must not fill the log.
+        // Text after a colon may be controlled by the peer, so it is excluded from the rate limit
+        // key.
         String reason = String.valueOf(why.getMessage()).split(":", 2)[0];
         if (warnings.allows(socket.getInetAddress() + " " + reason)) {
-            LOG.warn("{}: {}: address={}", what, why.getMessage(), socket.getRemoteSocketAddress());
+            LOG.warn(
+                    "{}: address={} error=\"{}\"",
+                    what,
+                    socket.getRemoteSocketAddress(),
+                    why.getMessage());
         }
     }
 
@@ -221,9 +239,10 @@ final class Connections implements AutoCloseable {
     }
 
     /**
-     * Does what is due.
+     * Sends pings and enforces timeouts.
      *
-     * @param planned when this was to be called; long ago when this process itself was paused
+     * @param scheduledNanos the time for which this call was scheduled. A long delay means that
+     *     this process was paused, which does not count against the peers.
      */
     void tick(long planned, long now) {
         for (PeerConnection connection : open) {
@@ -237,7 +256,7 @@ final class Connections implements AutoCloseable {
                 connection.tick(now, SILENT_NANOS);
             } catch (RuntimeException e) {
                 // A handler that fails must not stop the timer of the other connections.
-                LOG.error("the end of a connection was not handled: peer={}", connection.peer(), e);
+                LOG.error("connection handler failed: peer={}", connection.peer(), e);
             }
         }
         handshakes.forEach((socket, end) -> {

@@ -32,32 +32,38 @@ import registry.common.util.ByteArrays;
 import registry.rpc.encryption.GossipKey;
 
 /**
- * One TCP connection, seen from either end; requests and replies of both directions share it. No
- * method waits for the network: {@link #call} and {@link Request#reply} fill a bounded buffer that
- * one thread writes out; another thread reads.
+ * A TCP connection that multiplexes requests and replies in both directions. {@link #call} and
+ * {@link Request#reply} append to a bounded send queue and never perform network I/O. One thread
+ * writes the queue to the socket, and another reads incoming frames. This class is thread-safe.
  *
- * <p>A frame is its length (4) without these four bytes, kind (1), id of the call (8), type (1),
- * body; big-endian.
+ * <p>A frame consists of the length of the remainder (4 bytes), the frame kind (1), the call ID
+ * (8), the message type (1) and the body. All numbers are big-endian.
  */
 public final class PeerConnection {
-    /** Receives the requests of the other end. */
+    /** The receiver of a connection's incoming requests and lifecycle events. */
     public interface Handler {
-        /** Called on the reader's thread: must not block. */
+        /** Handles a request. Called on the reader thread; must not block. */
         void request(Request request);
 
-        /** The longest request that is taken in. One that is longer is read over. */
+        /**
+         * Returns the maximum size of a request body, in bytes. A larger body is skipped, and
+         * {@link Request#body} then throws.
+         */
         default int maxRequestBytes() {
             return Integer.MAX_VALUE;
         }
 
-        /** Called before the first request. */
+        /** Signals that the connection is open. Called before the first request. */
         default void opened(PeerConnection peerConnection) {}
 
-        /** Called once, after the last request. */
+        /** Signals that the connection has closed. Called once. */
         default void closed(PeerConnection peerConnection) {}
     }
 
-    /** A refusal of a request by either end, also when a queue is full. */
+    /**
+     * An exception indicating that the peer rejected a request or that the local send queue is
+     * full.
+     */
     public static final class RequestRejectedException extends IOException {
         private static final long serialVersionUID = 1L;
 
@@ -66,14 +72,20 @@ public final class PeerConnection {
         }
     }
 
-    /** A request of the other end. It is answered once, from any thread. */
+    /**
+     * An incoming request. Any thread may reply to it or reject it, and only the first response
+     * counts.
+     */
     public final class Request {
         private final long id;
         private final byte type;
         private final AtomicBoolean answered = new AtomicBoolean();
         private byte[] body = ByteArrays.NONE;
 
-        /** Of a large request, or of one of many. */
+        /**
+         * The memory quota held by this request, or null if the request is small and few others are
+         * active.
+         */
         private ClientQuota.@Nullable Permit permit;
 
         private @Nullable ApiException fault;
@@ -90,7 +102,7 @@ public final class PeerConnection {
             }
             if (length > protocol.handler().maxRequestBytes()) {
                 in.skipNBytes(length);
-                fault = new ApiException(ApiException.Kind.TOO_LARGE, "rpc: too large");
+                fault = new ApiException(ApiException.Kind.TOO_LARGE, "rpc: request too large");
                 return;
             }
             try {
@@ -110,7 +122,10 @@ public final class PeerConnection {
         }
 
         /**
-         * @throws ApiException when it was too long, or there was no memory for it
+         * Returns the request body.
+         *
+         * @throws ApiException if the body was skipped because it exceeded the size limit or the
+         *     memory quota
          */
         public byte[] body() {
             if (fault != null) {
@@ -124,12 +139,12 @@ public final class PeerConnection {
         }
 
         /**
-         * Answers. If the queue is full, the connection ends: the other end must not wait for a
-         * lost answer.
+         * Sends the reply without blocking. If the send queue is full, the connection is closed, so
+         * that the peer does not wait for a reply that was dropped.
          */
         public void reply(byte[] answer) {
             if (answer.length > protocol.maxFrameBytes() - HEAD) {
-                refuse("the answer is too large");
+                refuse("response too large");
                 return;
             }
             answer(REPLY, answer);
@@ -144,7 +159,7 @@ public final class PeerConnection {
                 return;
             }
             if (!send(kind, id, type, bytes, 0) && isOpen()) {
-                close(new RequestRejectedException(peer + " does not read its answers"));
+                close(new RequestRejectedException(peer + " is not reading its responses"));
             }
             active.decrementAndGet();
             activeBytes.addAndGet(-body.length);
@@ -169,7 +184,7 @@ public final class PeerConnection {
     private static final int SMALL_BODY = 16 << 10;
     private static final int MAX_ACTIVE = 12_000;
 
-    /** How many times as long a silence leads to a ping at rest. */
+    /** The factor by which the ping interval is extended while a connection is idle. */
     private static final int REST = 16;
 
     private final String peer;
@@ -178,7 +193,10 @@ public final class PeerConnection {
     private final boolean ofServer;
     private final Protocol protocol;
 
-    /** The TCP socket itself, also under TLS: closing it never waits. */
+    /**
+     * The underlying TCP socket, even if TLS is used. Unlike a TLS socket, it can be closed without
+     * blocking.
+     */
     private final Socket socket;
 
     private final DataInputStream in;
@@ -188,7 +206,7 @@ public final class PeerConnection {
     private final long pingNanos;
     private final ClientQuota requests;
 
-    /** Of requests that are not answered yet. */
+    /** The quota permits of the requests that have not been replied to yet. */
     private final Set<ClientQuota.Permit> permits = ConcurrentHashMap.newKeySet();
 
     private final ConcurrentHashMap<Long, Pending> pending = new ConcurrentHashMap<>();
@@ -203,18 +221,24 @@ public final class PeerConnection {
     @GuardedBy("lock")
     private ByteArrayOutputStream queue = new ByteArrayOutputStream(SMALL_BUFFER);
 
-    /** When the last frame was complete. One that does not end is silence. */
+    /**
+     * The {@link System#nanoTime} at which the last complete frame arrived. A partial frame does
+     * not count as activity.
+     */
     private volatile long lastRead = System.nanoTime();
 
-    /** Whether a request or a ping was sent since the last frame has come. */
+    /** Whether a request or a ping has been sent since the last frame arrived. */
     private volatile boolean awaited;
 
     private long lastPing;
 
     /**
-     * @param ofServer whether the other end came here, and may be a server
-     * @param ended called before the handler when the connection has ended
-     * @param pingNanos a ping is sent after so much silence
+     * Creates a connection whose threads are not yet running.
+     *
+     * @param fromServer whether this is an incoming connection from a peer that was admitted as a
+     *     server
+     * @param onClose called when the connection closes, before the handler is notified
+     * @param pingIntervalNanos the time without an incoming frame after which a ping is sent
      */
     PeerConnection(
             PeerHandshake handshake,
@@ -263,17 +287,20 @@ public final class PeerConnection {
         return protocol;
     }
 
-    /** ID of the other end, from its handshake. */
+    /** Returns the ID that the peer sent in its handshake. */
     public String peer() {
         return peer;
     }
 
-    /** Whether the other end came here, and may be a server of this datacenter. */
+    /**
+     * Returns whether this is an incoming connection from a peer that was admitted with the server
+     * role.
+     */
     public boolean isOfServer() {
         return ofServer;
     }
 
-    /** Of the other end. */
+    /** Returns the peer's IP address. */
     public InetAddress address() {
         return socket.getInetAddress();
     }
@@ -283,12 +310,13 @@ public final class PeerConnection {
     }
 
     /**
-     * Sends a request. The future fails with {@link TimeoutException} after {@code timeoutMillis},
-     * or a tenth of a second later, with {@link RequestRejectedException} when a queue is full or
-     * the other end refuses, and with the cause when the connection ends.
+     * Sends a request and returns a future for the reply. The future fails with {@link
+     * TimeoutException} up to 100 ms after {@code timeoutMillis} has elapsed, with {@link
+     * RequestRejectedException} if the send queue is full or the peer rejects the request, and with
+     * the cause of the closure if the connection closes.
      *
-     * @param waitMillis how long to wait for room in the queue; callers that must not block, as
-     *     Raft, timers and readers, pass 0
+     * @param waitMillis how long to wait for room in the send queue. Callers that must not block,
+     *     such as Raft, timers and reader threads, pass 0.
      */
     public CompletableFuture<byte[]> call(
             byte type, byte[] body, long timeoutMillis, long waitMillis) {
@@ -296,19 +324,22 @@ public final class PeerConnection {
         long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
         Pending call = new Pending(deadline, new CompletableFuture<>());
         await(System.nanoTime());
-        // Before it is sent: its reply may be here before send returns.
+        // Register the call first, because the reply may arrive before send() returns.
         pending.put(id, call);
         if (!send(REQUEST, id, type, body, waitMillis) && pending.remove(id) != null) {
             Exception why = closed.get();
             call.reply.completeExceptionally(
                     why == null
-                            ? new RequestRejectedException("no room for a message to " + peer)
+                            ? new RequestRejectedException("no room in the send queue for " + peer)
                             : why);
         }
         return call.reply;
     }
 
-    /** The other end is about to be asked. At rest, its silence until now says nothing. */
+    /**
+     * Records that a response is expected. On an idle connection this also restarts the read
+     * timeout, because the peer had no reason to send anything.
+     */
     private void await(long now) {
         if (isResting()) {
             lastRead = now;
@@ -396,7 +427,7 @@ public final class PeerConnection {
     private void readFrame() throws IOException {
         int length = in.readInt() - HEAD;
         if (length < 0 || length > protocol.maxFrameBytes() - HEAD) {
-            throw new ProtocolException("a frame of " + (length + HEAD) + " bytes");
+            throw new ProtocolException("invalid frame length: " + (length + HEAD) + " bytes");
         }
         byte kind = in.readByte();
         long id = in.readLong();
@@ -408,7 +439,7 @@ public final class PeerConnection {
         } else if (pending.containsKey(id)) {
             body = readBody(length);
         } else {
-            in.skipNBytes(length); // nobody waits for it any more
+            in.skipNBytes(length); // The call is no longer pending.
         }
         lastRead = System.nanoTime();
         awaited = false;
@@ -419,7 +450,7 @@ public final class PeerConnection {
             case REPLY, REFUSAL -> {
                 Pending call = pending.remove(id);
                 if (call == null) {
-                    // Late: its deadline has passed.
+                    // The call has already timed out.
                     return;
                 }
                 if (kind == REPLY) {
@@ -429,11 +460,11 @@ public final class PeerConnection {
                             new RequestRejectedException(new String(body, StandardCharsets.UTF_8)));
                 }
             }
-            default -> throw new ProtocolException("a frame of kind " + kind);
+            default -> throw new ProtocolException("unknown frame kind: " + kind);
         }
     }
 
-    /** Allocates memory as bytes arrive, and not for a length that may be a lie. */
+    /** Reads a body, allocating memory as bytes arrive instead of trusting the declared length. */
     private byte[] readBody(int length) throws IOException {
         byte[] body = in.readNBytes(length);
         if (body.length < length) {
@@ -453,20 +484,22 @@ public final class PeerConnection {
     }
 
     /**
-     * Called by the timer of {@link Connections}: ends calls whose time is over, and a connection
-     * on which nothing has come for {@code silentNanos}; sends a ping before that.
+     * Fails calls that have timed out, and sends a ping if one is due. Unless the connection is
+     * idle, also closes it if no frame has arrived for {@code readTimeoutNanos}. Called by the
+     * timer thread of {@link Connections}.
      */
     void tick(long now, long silentNanos) {
         pending.forEach((id, call) -> {
             if (now - call.deadline >= 0 && pending.remove(id) != null) {
-                call.reply.completeExceptionally(new TimeoutException("no reply from " + peer));
+                call.reply.completeExceptionally(
+                        new TimeoutException("timed out waiting for a reply from " + peer));
             }
         });
         boolean rests = isResting();
         long pause = rests ? REST * pingNanos : pingNanos;
         long silence = now - lastRead;
         if (!rests && silence > silentNanos) {
-            close(new SocketTimeoutException(peer + " is silent"));
+            close(new SocketTimeoutException(peer + " is not responding"));
         } else if (silence > pause && now - lastPing > pause) {
             lastPing = now;
             await(now);
@@ -478,12 +511,15 @@ public final class PeerConnection {
         return !protocol.isOfServers() && !awaited;
     }
 
-    /** Whether something came after {@code since}, from another host than that of the socket. */
+    /**
+     * Returns whether this connection is open, has received a frame after {@code since}, and is to
+     * a different host than {@code other}.
+     */
     boolean isFromElsewhere(Socket other, long since) {
         return isOpen() && lastRead - since > 0 && !host().equals(host(other));
     }
 
-    /** Address of the other end. */
+    /** Returns the peer's IP address as a string. */
     public String host() {
         return host(socket);
     }
@@ -493,12 +529,18 @@ public final class PeerConnection {
         return address == null ? "" : address.getHostAddress();
     }
 
-    /** After a pause of this process itself, in which nothing could be read. */
+    /**
+     * Restarts the read timeout after a pause of this process, during which no frames could be
+     * read.
+     */
     void resetSilence(long now) {
         lastRead = now;
     }
 
-    /** Ends the connection and fails all pending calls. Called on any thread; never blocks. */
+    /**
+     * Closes the connection and fails all pending calls with {@code cause}. May be called on any
+     * thread and does not block.
+     */
     public void close(Exception why) {
         if (!closed.compareAndSet(null, why)) {
             return;

@@ -19,15 +19,18 @@ import org.slf4j.LoggerFactory;
 import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
 
-/** Keeps one connection to a peer: dials again whenever it ends, until this is closed. */
+/**
+ * A dialer that maintains one connection to a peer. Until it is closed, it reconnects with
+ * exponential backoff and jitter whenever the connection is lost.
+ */
 public final class PeerDialer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(PeerDialer.class);
     private static final int CONNECT_MILLIS = 1000;
     private static final long MIN_PAUSE_MILLIS = 20;
 
     /**
-     * For the first attempt, and at most. A peer that is too busy to answer in time must not be
-     * given more and more handshakes.
+     * The initial handshake timeout. It doubles after each failure, so that an overloaded peer is
+     * not burdened with handshakes that never complete.
      */
     private static final long HANDSHAKE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
@@ -62,13 +65,16 @@ public final class PeerDialer implements AutoCloseable {
         Thread.ofVirtual().name("transport-dial").start(this::loop);
     }
 
-    /** The open connection; null while there is none. */
+    /** Returns the open connection, or null if there is none. */
     public @Nullable PeerConnection connection() {
         PeerConnection now = current;
         return now != null && now.isOpen() && !connections.isObsolete(now) ? now : null;
     }
 
-    /** Something was learned about the peer: dials at once. */
+    /**
+     * Skips the current backoff delay, for example because the peer is known to be available again.
+     * Does not block.
+     */
     public void wake() {
         wake.release();
     }
@@ -83,7 +89,7 @@ public final class PeerDialer implements AutoCloseable {
     private void end() {
         PeerConnection last = current;
         if (last != null) {
-            last.close(new IOException("ended"));
+            last.close(new IOException("connection closed locally"));
         }
     }
 
@@ -101,10 +107,10 @@ public final class PeerDialer implements AutoCloseable {
                         wake.acquire();
                     }
                 } catch (IOException | RuntimeException e) {
-                    LOG.debug("no connection: to={} error=\"{}\"", to, e.toString());
+                    LOG.debug("failed to connect to peer: peer={} error=\"{}\"", to, e.toString());
                     limit = Math.min(2 * limit, MAX_HANDSHAKE_NANOS);
                 }
-                // Half of the pause is random, so that two ends do not keep step.
+                // Add jitter of 50% in either direction, so that peers do not retry in lockstep.
                 wake.tryAcquire(
                         pause / 2 + ThreadLocalRandom.current().nextLong(pause),
                         TimeUnit.MILLISECONDS);
@@ -113,7 +119,7 @@ public final class PeerDialer implements AutoCloseable {
             }
             end();
         } catch (InterruptedException e) {
-            LOG.debug("no longer dialled: to={}", to);
+            LOG.debug("dialer interrupted: peer={}", to);
         }
     }
 
@@ -129,8 +135,9 @@ public final class PeerDialer implements AutoCloseable {
             if ((to.isEmpty() || isUnknown) && !socket.isClosed()) {
                 throw new HandshakeRejectedException(
                         stream.tls() == null
-                                ? "the other end closes it; if it has encrypt, set the same key;"
-                                        + " if it has verify_incoming, set ca_file and verify_outgoing"
+                                ? "the peer closed the connection during the handshake; if it sets "
+                                        + "encrypt, configure the same key; if it sets verify_incoming, configure"
+                                        + " ca_file and verify_outgoing"
                                 : "the peer closed the connection after the TLS handshake; see its log, and check that both have the same encrypt key"
                                         + (isUnknown
                                                 ? "; servers need cert_file and key_file"
@@ -143,7 +150,7 @@ public final class PeerDialer implements AutoCloseable {
     private PeerConnection connect(long limitNanos) throws IOException {
         InetSocketAddress at = address.get();
         if (at == null) {
-            throw new ConnectException("no address");
+            throw new ConnectException("the peer's address is unknown");
         }
         var socket = new Socket();
         connections.handshakeBegins(socket, limitNanos);
@@ -156,7 +163,7 @@ public final class PeerDialer implements AutoCloseable {
             PeerHandshake theirs = answer(stream, socket);
             if (!connections.isForUs(theirs, protocol)
                     || !to.isEmpty() && !theirs.from().equals(to)) {
-                throw new ProtocolException("another node is at " + at);
+                throw new ProtocolException("unexpected node or cluster at " + at);
             }
             PeerConnection connection =
                     connections.start(theirs, protocol, stream, null, this::wake);
@@ -166,10 +173,10 @@ public final class PeerDialer implements AutoCloseable {
             // With TLS 1.3, the peer's rejection of this agent's certificate arrives on the first
             // read.
             HandshakeRejectedException rejection = Objects.requireNonNull(tls).refusal(e);
-            connections.warn("no connection", rejection, socket);
+            connections.warn("failed to connect to peer", rejection, socket);
             throw rejection;
         } catch (HandshakeRejectedException e) {
-            connections.warn("no connection", e, socket);
+            connections.warn("failed to connect to peer", e, socket);
             throw e;
         } finally {
             if (!started) {

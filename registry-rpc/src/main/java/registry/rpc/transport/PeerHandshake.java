@@ -8,12 +8,12 @@ import registry.common.util.ByteArrays;
 
 /**
  * The first message in each direction. It consists of a magic number (4 bytes), the version (1) and
- * the protocol (1); the cluster, the sender and the receiver, each as a length (1) and UTF-8; and
- * the feature level (1).
+ * the protocol ID (1); the cluster, sender and receiver IDs, each as a length (1) followed by
+ * UTF-8; and the feature level (1).
  *
- * @param protocol the {@link Protocol#id} of the following messages
+ * @param protocol the {@link Protocol#id} of the messages that follow
  * @param cluster the sender's cluster ID, or an empty string if it has none yet
- * @param from the sender's ID, of the kind that the protocol uses
+ * @param from the sender's ID: a Raft ID, node ID or datacenter name, depending on the protocol
  * @param to the ID of the intended receiver, or an empty string for any receiver
  * @param featureLevel the sender's {@link Protocol#featureLevel}
  */
@@ -26,16 +26,18 @@ record PeerHandshake(byte protocol, String cluster, String from, String to, int 
     }
 
     /**
-     * @throws ProtocolException when this is no handshake, or one of another version
+     * Reads a handshake.
+     *
+     * @throws ProtocolException if the magic number or the version does not match
      */
     static PeerHandshake read(DataInputStream in) throws IOException {
         if (in.readInt() != MAGIC) {
-            throw new ProtocolException("not a handshake");
+            throw new ProtocolException("invalid handshake: wrong magic number");
         }
         int version = in.readUnsignedByte();
         if (version != VERSION) {
             throw new ProtocolException(
-                    "handshake of version " + version + ", expected " + VERSION);
+                    "unsupported handshake version " + version + ", expected " + VERSION);
         }
         return new PeerHandshake(
                 in.readByte(), text(in), text(in), text(in), in.readUnsignedByte());

@@ -20,12 +20,12 @@ import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
 
 /**
- * The two directions of a connection on the RPC port, after authentication. Closing the socket ends
- * both.
+ * The input and output streams of an authenticated connection on the RPC port. Closing the socket
+ * closes both.
  *
- * @param tls null on a connection without TLS
- * @param key the gossip key that both ends proved, or null. The key also encrypts a connection
- *     without TLS.
+ * @param tls the TLS socket, or null if the connection does not use TLS
+ * @param key the gossip key that both sides proved they have, or null. Without TLS, this key also
+ *     encrypts the connection.
  */
 record PeerStream(
         Socket socket,

@@ -4,20 +4,20 @@ import java.util.concurrent.ThreadFactory;
 import registry.rpc.encryption.Admission.Role;
 
 /**
- * A protocol on a connection, and its limits.
+ * A protocol that runs on transport connections, with its limits.
  *
- * @param id its byte in the handshake; part of the wire format
- * @param self ID of this end, of the kind that the protocol uses
- * @param handler receives the other end's requests
- * @param maxFrameBytes the largest message; a longer one ends the connection
- * @param maxQueueBytes limit of the messages that wait to be sent, and of the requests that are
- *     being handled
- * @param threads makes the threads that read and write: platform threads for Raft, virtual ones for
- *     agents, which are many
- * @param needs the lowest role that an incoming peer must have
- * @param isClusterScoped whether both ends must have the same cluster ID for as long as the
+ * @param id the protocol's ID in the handshake; part of the wire format
+ * @param self the local ID: a Raft ID, node ID or datacenter name, depending on the protocol
+ * @param handler receives the peer's requests
+ * @param maxFrameBytes the maximum frame size; receiving a larger frame closes the connection
+ * @param maxQueueBytes the size limit of the send queue, which also applies to the incoming
+ *     requests in progress
+ * @param threads creates the reader and writer threads. Raft uses platform threads, and the far
+ *     more numerous agent connections use virtual threads.
+ * @param requiredRole the lowest role that an incoming peer must have
+ * @param isClusterScoped whether both sides must have the same cluster ID for as long as the
  *     connection is open
- * @param featureLevel the highest feature level that this end supports, or 0 if the protocol does
+ * @param featureLevel the highest feature level that this side supports, or 0 if the protocol does
  *     not replicate data
  */
 public record Protocol(
@@ -43,8 +43,8 @@ public record Protocol(
     }
 
     /**
-     * Whether only servers speak it: a new connection ends the peer's earlier one, and each is
-     * tested all the time, also once the other end was heard after the last request.
+     * Returns whether only servers may use this protocol. If so, a new incoming connection replaces
+     * the peer's previous one, and connections are pinged at the full rate even when idle.
      */
     boolean isOfServers() {
         return needs == Role.SERVER;

@@ -26,10 +26,12 @@ import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
 
 /**
- * Accepts connections on a port and dials others. Each begins with a {@link PeerHandshake}, which
- * names the {@link Protocol}. An incoming connection is refused when it comes from another cluster,
- * when its handshake takes more than twelve seconds, and when a peer's disk seems to be in use on
- * two hosts.
+ * The TCP transport of the RPC port, which accepts incoming connections and dials outgoing ones.
+ * Each connection starts with a {@link PeerHandshake} that selects the {@link Protocol}.
+ *
+ * <p>An incoming connection is rejected if the peer lacks the required role, belongs to another
+ * cluster while the protocol is cluster-scoped, takes more than 12 seconds for the handshake, or
+ * appears to use a copy of a connected server's data directory.
  */
 public final class Transport implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Transport.class);
@@ -46,15 +48,18 @@ public final class Transport implements AutoCloseable {
     private @Nullable ServerSocket listener;
     private @Nullable Thread acceptor;
 
-    /** Without keys. */
+    /** Creates a transport without gossip keys. */
     public Transport(Supplier<String> cluster, @Nullable TransportTls tls) {
         this(cluster, tls, Keyring.off());
     }
 
     /**
-     * @param cluster ID of this node's cluster, empty while there is none; read for each handshake
-     * @param tls null for connections without TLS only
-     * @param keys for connections without TLS
+     * Creates a transport that is not listening yet.
+     *
+     * @param cluster supplies this node's cluster ID, or an empty string if it has none yet
+     * @param tls the TLS settings, or null to disable TLS
+     * @param keys the gossip keys, which authenticate peers and encrypt connections that do not use
+     *     TLS
      */
     public Transport(Supplier<String> cluster, @Nullable TransportTls tls, Keyring keys) {
         this.connections = new Connections(cluster, keys);
@@ -68,7 +73,7 @@ public final class Transport implements AutoCloseable {
         protocols.put(protocol.id(), protocol);
     }
 
-    /** Opens the port; 0 takes a free one. Returns the address bound. */
+    /** Starts listening and returns the bound address. Port 0 selects a free port. */
     public InetSocketAddress listen(InetSocketAddress at) throws IOException {
         var socket = new ServerSocket();
         socket.setReuseAddress(true);
@@ -92,7 +97,8 @@ public final class Transport implements AutoCloseable {
             try {
                 accept(socket.accept());
             } catch (IOException e) {
-                // Also when the process is out of file descriptors, which must not end the loop.
+                // Keep accepting after a short delay. The process may be temporarily out of file
+                // descriptors.
                 LockSupport.parkNanos(ACCEPT_PAUSE_NANOS);
             }
         }
@@ -120,7 +126,8 @@ public final class Transport implements AutoCloseable {
             PeerHandshake theirs = stream.readHandshake();
             Protocol protocol = protocols.get(theirs.protocol());
             if (protocol == null || !connections.isForUs(theirs, protocol)) {
-                throw new ProtocolException("handshake of another cluster, or for another node");
+                throw new ProtocolException(
+                        "handshake is for an unknown protocol, another cluster or another node");
             }
             if (role.compareTo(protocol.needs()) < 0) {
                 throw new HandshakeRejectedException(
@@ -136,11 +143,11 @@ public final class Transport implements AutoCloseable {
             started = true;
         } catch (IOException | RuntimeException e) {
             LOG.debug(
-                    "refused: address={} error=\"{}\"",
+                    "incoming handshake failed: address={} error=\"{}\"",
                     socket.getRemoteSocketAddress(),
                     e.toString());
             if (e instanceof HandshakeRejectedException) {
-                connections.warn("refused", e, socket);
+                connections.warn("rejected incoming connection", e, socket);
             }
         } finally {
             if (!started) {
@@ -175,11 +182,12 @@ public final class Transport implements AutoCloseable {
     }
 
     /**
-     * Keeps one connection to a peer from now on.
+     * Returns a dialer that maintains a connection to a peer until the dialer is closed. Does not
+     * block.
      *
-     * @param to the peer's ID; empty for any peer at the address
-     * @param address where it is now; null while that is not known
-     * @param maxPauseMillis the longest pause between two attempts
+     * @param peerId the peer's ID, or an empty string to accept any peer at the address
+     * @param address supplies the peer's current address, or null while it is unknown
+     * @param maxReconnectDelayMillis the upper limit of the reconnect backoff, before jitter
      */
     public PeerDialer dial(
             String to,
@@ -189,12 +197,15 @@ public final class Transport implements AutoCloseable {
         return new PeerDialer(connections, tls, keys, to, protocol, address, maxPauseMillis);
     }
 
-    /** Whether another server has a connection to this port, for a protocol of servers. */
+    /** Returns whether a peer has an incoming connection that uses a server-only protocol. */
     public boolean isReachedBy(String peer) {
         return connections.isReachedBy(peer);
     }
 
-    /** Why the last connection with one of these addresses was refused; empty when none was. */
+    /**
+     * Returns the reason why the latest handshake with one of these addresses was rejected, or
+     * empty if none was rejected.
+     */
     public Optional<String> refusal(Collection<String> addresses) {
         return addresses.stream()
                 .map(address ->
@@ -203,12 +214,12 @@ public final class Transport implements AutoCloseable {
                 .findFirst();
     }
 
-    /** For tests: the open connections. */
+    /** Returns the connection set. Visible for testing. */
     Connections connections() {
         return connections;
     }
 
-    /** Closes the port and all connections; the port is free when this returns. */
+    /** Closes the listener and all connections. The port is free when this method returns. */
     @Override
     public void close() {
         IOUtils.closeQuietly(listener);

@@ -33,12 +33,15 @@ import registry.rpc.encryption.HandshakeRejectedException;
 import registry.rpc.encryption.Keyring;
 
 /**
- * TLS between nodes, with certificates of the cluster's own authority on both ends. The first byte
- * of an incoming connection tells whether it uses TLS, so a cluster can be changed over node by
- * node: certificates first, then {@code verify_outgoing}, {@code verify_incoming} last.
+ * Mutual TLS for the RPC port, using certificates from the cluster's CA. The first byte of an
+ * incoming connection shows whether it uses TLS, so TLS can be enabled with rolling restarts: first
+ * install the certificates, then set {@code verify_outgoing}, and finally set {@code
+ * verify_incoming}.
  */
 public final class TransportTls {
-    /** A TLS record of the kind that each handshake begins with. */
+    /**
+     * The content type of a TLS handshake record, which is the first byte that a TLS client sends.
+     */
     static final int FIRST_BYTE = 0x16;
 
     private static final String[] TLS_13 = {"TLSv1.3"};
@@ -47,7 +50,10 @@ public final class TransportTls {
 
     private static final Logger LOG = LoggerFactory.getLogger(TransportTls.class);
 
-    /** Of the files as they were read last; one for all names. */
+    /**
+     * The most recently loaded certificates, shared with the instances that {@link #forServerName}
+     * returns.
+     */
     private final AtomicReference<TlsFiles.Loaded> loaded;
 
     private final Config config;
@@ -55,16 +61,17 @@ public final class TransportTls {
     private final String[] suites;
 
     /**
-     * TLS of the server port.
+     * The TLS settings of the RPC port.
      *
-     * @param ca the authorities that peers' certificates are believed by: a file of certificates,
-     *     or a directory of such files
-     * @param verifyIncoming whoever comes without TLS, or without such a certificate, is refused
-     * @param allowAgents agents that come with TLS need no certificate for calls
-     * @param verifyOutgoing TLS is spoken to whoever is dialled, who must have such a certificate
-     * @param serverName what the certificate of a server must name; empty when that is not asked
-     * @param onlyTls13 TLS 1.2 is not spoken
-     * @param cipherSuites for TLS 1.2; none for the default
+     * @param ca the file or directory that contains the trusted CA certificates
+     * @param verifyIncoming whether incoming peers must use TLS and present a trusted certificate
+     * @param allowAgents whether client agents may connect over TLS without a certificate
+     * @param verifyOutgoing whether outgoing connections use TLS and verify the server's
+     *     certificate
+     * @param serverName the name that server certificates must contain, or an empty string to skip
+     *     hostname verification
+     * @param onlyTls13 whether TLS 1.2 is disabled
+     * @param cipherSuites the TLS 1.2 cipher suites, or an empty list for the defaults
      */
     public record Config(
             @Nullable Path ca,
@@ -98,7 +105,9 @@ public final class TransportTls {
     }
 
     /**
-     * @throws IOException with a message for the user, when the files can't be used
+     * Loads the certificates and the private key.
+     *
+     * @throws IOException if a file is missing or invalid; the message is intended for the operator
      */
     public TransportTls(Config config) throws IOException {
         this.config = config;
@@ -118,28 +127,31 @@ public final class TransportTls {
     }
 
     /**
-     * The same files for connections to servers with another name, if names are asked for at all.
+     * Returns an instance that shares these certificates but expects a different server name. The
+     * name is ignored if hostname verification is disabled.
      *
-     * @param name empty for any
+     * @param name the expected server name, or an empty string to accept any name
      */
     public TransportTls to(String name) {
         return new TransportTls(this, config.serverName.isEmpty() ? "" : name);
     }
 
     /**
-     * Reads the files again, for connections that begin from now on. While they can't be used, the
-     * old ones count.
+     * Reloads the certificates for use by new connections. If the files are invalid, logs an error
+     * and keeps the previous certificates.
      */
     public void reload(Config next) {
         try {
             loaded.set(loaded.get().renewed(next.files(), TlsFiles.Trust.CA));
             warn();
         } catch (IOException e) {
-            LOG.error("the servers' port keeps its old certificates: {}", e.getMessage());
+            LOG.error(
+                    "failed to reload RPC certificates, keeping the previous ones: error=\"{}\"",
+                    e.getMessage());
         }
     }
 
-    /** What was read last from files that could be used. */
+    /** Returns the certificates that were last loaded successfully. */
     public TlsFiles.Loaded inUse() {
         return loaded.get();
     }
@@ -147,7 +159,10 @@ public final class TransportTls {
     private void warn() {
         loaded.get()
                 .fault(Instant.now())
-                .ifPresent(fault -> LOG.warn("{}: other nodes will refuse it", fault));
+                .ifPresent(fault ->
+                        LOG.warn(
+                                "other nodes will reject the RPC certificate: reason=\"{}\"",
+                                fault));
     }
 
     private SSLContext context() {
@@ -167,9 +182,10 @@ public final class TransportTls {
     }
 
     /**
-     * Shakes hands with whoever came; closing {@code plain} ends it at any time.
+     * Performs the server side of the TLS handshake. Blocks; closing {@code plain} aborts the
+     * handshake.
      *
-     * @param read what has been read of it already
+     * @param consumed the bytes that have already been read from the socket
      */
     SSLSocket accept(Socket plain, byte[] read) throws IOException {
         var socket =
@@ -193,27 +209,34 @@ public final class TransportTls {
         return socket;
     }
 
-    /** The alert that tells the other end why is lost if this end closes while bytes come. */
+    /**
+     * Waits for a rejected peer to close the connection. Closing it here with unread data would
+     * send a TCP reset, and the peer could lose the TLS alert that explains the rejection.
+     */
     private static void awaitEnd(Socket refused) {
         try {
             refused.shutdownOutput();
             refused.getInputStream().transferTo(OutputStream.nullOutputStream());
         } catch (IOException e) {
-            // It has closed the connection, or has had its time for the handshake.
+            // The peer has closed the connection, or the handshake has timed out.
         }
     }
 
-    /** Why TLS has failed, in the words of the configuration. */
+    /**
+     * Converts a TLS failure to an exception whose message refers to the relevant configuration
+     * settings.
+     */
     HandshakeRejectedException refusal(SSLException failure) {
         String why = String.valueOf(failure.getMessage());
         if (why.contains("fatal alert")) {
             why =
                     config.certificate == null
-                            ? "the other end asks for a certificate: set cert_file and key_file, or on the servers auto_encrypt.allow_tls"
+                            ? "the peer requires a client certificate; set cert_file and key_file, or"
+                                    + " set auto_encrypt.allow_tls on the servers"
                             : loaded.get()
                                     .fault(Instant.now())
                                     .orElse(
-                                            "the other end does not accept the certificate in %s (%s)"
+                                            "the peer rejected the certificate in %s (%s)"
                                                     .formatted(
                                                             config.certificate,
                                                             why.substring(
@@ -225,21 +248,24 @@ public final class TransportTls {
                     switch (cause) {
                         case CertificateExpiredException e -> "has expired: " + message;
                         case CertificateNotYetValidException e -> "is not valid yet: " + message;
-                        case CertPathBuilderException e -> "is of no authority in " + config.ca;
+                        case CertPathBuilderException e -> "is not signed by a CA in " + config.ca;
                         case CertificateException e when message.startsWith("No ") ->
-                                "does not name " + serverName;
+                                "is not valid for " + serverName;
                         default -> "";
                     };
-            why = fault.isEmpty() ? why : "the certificate of the other end " + fault;
+            why = fault.isEmpty() ? why : "the peer's certificate " + fault;
         }
-        return new HandshakeRejectedException("TLS failed: " + why);
+        return new HandshakeRejectedException("TLS handshake failed: " + why);
     }
 
     private String[] protocols() {
         return config.onlyTls13 ? TLS_13 : TLS_12_AND_13;
     }
 
-    /** Shakes hands with whoever was dialled; closing {@code plain} ends it at any time. */
+    /**
+     * Performs the client side of the TLS handshake. Blocks; closing {@code plain} aborts the
+     * handshake.
+     */
     SSLSocket dial(Socket plain) throws IOException {
         String name = serverName.isEmpty() ? plain.getInetAddress().getHostAddress() : serverName;
         var socket =
@@ -274,7 +300,7 @@ public final class TransportTls {
                     ? Admission.Tls.SERVER_CERTIFICATE
                     : Admission.Tls.CLIENT_CERTIFICATE;
         } catch (CertificateParsingException e) {
-            throw new IOException("a certificate that can't be read", e);
+            throw new IOException("failed to parse the peer's certificate", e);
         }
     }
 

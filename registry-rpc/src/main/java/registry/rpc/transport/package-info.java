@@ -1,6 +1,7 @@
 /**
- * Port 8300: framed messages between servers, and from agents to servers, over plain sockets. Does
- * not depend on gossip: a member that gossip suspects by mistake stays connected.
+ * The transport on port 8300, which carries framed messages between servers and from client agents
+ * to servers. It is independent of gossip, so a member that gossip wrongly suspects stays
+ * connected.
  */
 @NullMarked
 package registry.rpc.transport;

@@ -27,14 +27,15 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
 /**
- * Passes requests on to the servers, and makes answers of their replies. How fresh they are, how
- * long they are waited for, and the {@code X-Consul} lines are dealt with here, for all routes.
+ * The handler that forwards HTTP requests to the servers as RPCs. It implements consistency modes,
+ * blocking queries, the agent cache and the {@code X-Consul-*} response headers for the forwarded
+ * routes.
  */
 final class ForwardingHandler {
-    /** Ends a blocking query that has begun already. */
+    /** The wait time that makes a repeated blocking query return almost immediately. */
     private static final Duration AT_ONCE = Duration.ofMillis(1);
 
-    /** For the answer to a client that has probably gone. */
+    /** The timeout for the final read on behalf of a client that has probably disconnected. */
     private static final Duration LAST = Duration.ofSeconds(1);
 
     private static final Header FILTERED = new Header("X-Consul-Results-Filtered-By-ACLs", "true");
@@ -48,7 +49,10 @@ final class ForwardingHandler {
         this.config = config;
     }
 
-    /** Adds what endpoints of the servers answer: it is passed on as it came. */
+    /**
+     * Adds a pass-through route for each public server endpoint that has no handler of its own on
+     * the agent.
+     */
     void pass(RouteTable.Builder table, List<RpcRoute> routes) {
         for (RpcRoute route : routes) {
             if (!route.isPublic() || route.has(RouteFlag.AGENT_HANDLER)) {
@@ -86,7 +90,9 @@ final class ForwardingHandler {
         return params;
     }
 
-    /** The client's address: behind proxies the first one in X-Forwarded-For. */
+    /**
+     * Returns the first address in {@code X-Forwarded-For}, or else the address of the connection.
+     */
     private static String address(ApiRequest request) {
         String forwarded = request.header("X-Forwarded-For");
         if (forwarded != null && !forwarded.isBlank()) {
@@ -122,8 +128,8 @@ final class ForwardingHandler {
             }
 
             /**
-             * What this server has in memory is as good a state as the leader's: should another
-             * lead meanwhile, that is not waited for.
+             * Serves a non-blocking read directly from the local server's state, if possible. It
+             * does not wait to detect a concurrent leader change.
              */
             @Override
             public @Nullable ApiResponse now(ApiRequest request) {
@@ -156,10 +162,10 @@ final class ForwardingHandler {
         return new Read(discovery, options, wanted.in(isOurs(datacenter) ? "" : datacenter));
     }
 
-    /** A read that was understood. */
+    /** A parsed read request. */
     private record Read(boolean discovery, ReadOptions options, ServerRequest request) {}
 
-    /** The servers of the datacenter that a request names. */
+    /** Returns the client for the datacenter in the request's {@code dc} parameter. */
     ServerClient servers(ApiRequest request) {
         return in(request.query().first("dc"));
     }
@@ -187,7 +193,10 @@ final class ForwardingHandler {
     }
 
     /**
-     * @param isKept whether it was in memory; a server has its datacenter's answers there
+     * Adds the query and cache headers to a server's response.
+     *
+     * @param isCacheHit whether the response came from the agent cache or from the local server's
+     *     state
      */
     private ApiResponse answer(Read read, ApiResponse reply, boolean isKept) {
         List<Header> lines = linesOf(read, reply);
@@ -203,7 +212,10 @@ final class ForwardingHandler {
         return (reply.found() ? reply : ApiResponse.empty(404)).withAll(lines);
     }
 
-    /** Whether the answer may come from memory: a server has its own datacenter's there anyway. */
+    /**
+     * Returns whether the read uses the agent cache. A server does not cache its own datacenter's
+     * data, which it already has in memory.
+     */
     private boolean mayBeKept(Read read) {
         boolean isFar = !read.request().datacenter().isEmpty();
         return read.options().cached()
@@ -220,7 +232,8 @@ final class ForwardingHandler {
         try {
             reply = serverClient.call(request);
         } catch (InterruptedException e) {
-            // The client sends nothing more. If it has closed only its half, it still reads.
+            // The client may have only half-closed its connection, so fetch the current state and
+            // respond anyway.
             reply = serverClient.call(request.waiting(request.minIndex(), AT_ONCE), LAST);
             Thread.currentThread().interrupt();
         }
@@ -229,7 +242,7 @@ final class ForwardingHandler {
                 : reply;
     }
 
-    /** What all reads say of their answers. */
+    /** Returns a mutable list of the headers that all read responses have. */
     static List<Header> linesOf(ApiResponse reply) {
         var lines = new ArrayList<Header>(6);
         lines.add(new Header("X-Consul-Index", Long.toString(Math.max(1, reply.index()))));
@@ -249,7 +262,7 @@ final class ForwardingHandler {
         return lines;
     }
 
-    /** True for no datacenter and for this one. */
+    /** Returns whether the name is empty or that of the local datacenter. */
     private boolean isOurs(String datacenter) {
         return datacenter.isEmpty() || datacenter.equals(config.node().datacenter());
     }

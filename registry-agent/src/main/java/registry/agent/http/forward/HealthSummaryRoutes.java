@@ -16,9 +16,9 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.health.summary.HealthSummaryEndpoint;
 
-/** {@code /v1/health/summary}: whether all is well. */
+/** The {@code /v1/health/summary} endpoint, which reports the overall health of the cluster. */
 record HealthSummaryRoutes(ForwardingHandler reads) {
-    /** How long the leader may take to judge, and then any other server. */
+    /** The timeout for each attempt: first to the leader, then to any server. */
     private static final Duration PATIENCE = Duration.ofSeconds(1);
 
     void addTo(RouteTable.Builder table) {
@@ -27,8 +27,8 @@ record HealthSummaryRoutes(ForwardingHandler reads) {
     }
 
     /**
-     * Without a leader any server says why there is none, and judges what it knows. The answer
-     * never waits for an election.
+     * Returns the leader's summary. If no leader responds in time, falls back to a stale read, in
+     * which any server reports its own view and why there is no leader.
      */
     private ApiResponse summary(ApiRequest request) throws InterruptedException {
         var wanted =
@@ -71,6 +71,6 @@ record HealthSummaryRoutes(ForwardingHandler reads) {
         }
         throw new ApiException(
                 ApiException.Kind.NO_LEADER,
-                "No server answers this agent: " + String.join(", ", servers.peers()));
+                "No server is responding to this agent: " + String.join(", ", servers.peers()));
     }
 }

@@ -25,8 +25,8 @@ import registry.server.operator.OperatorEndpoint;
 import registry.server.operator.StatusEndpoint;
 
 /**
- * {@code /v1/status} and some of {@code /v1/operator}: the servers as this agent knows them.
- * Source: Consul 1.9.8.
+ * The status, datacenter and Raft configuration endpoints, most of which use this agent's own view
+ * of the servers. Compatible with Consul 1.9.8.
  */
 record OperatorRoutes(
         ServerClient serverClient,
@@ -49,7 +49,7 @@ record OperatorRoutes(
         open.add("GET", "/v1/status/peers", status(ServerClient::peers, StatusEndpoint.PEERS));
     }
 
-    /** The own one first, then by distance. */
+    /** Returns the local datacenter, followed by the others in order of round-trip time. */
     private List<String> datacenters() {
         return Stream.concat(Stream.of(datacenter), serverClient.datacenters().stream()).toList();
     }
@@ -72,8 +72,10 @@ record OperatorRoutes(
     }
 
     /**
-     * @param known what this agent knows of its own servers
-     * @param route queries the servers of another datacenter
+     * Creates a handler for a status endpoint.
+     *
+     * @param localView returns this agent's view of the local datacenter
+     * @param route the RPC to use for a remote datacenter
      */
     private RouteHandler status(Function<ServerClient, Object> known, RpcRoute route) {
         return request -> {
@@ -90,7 +92,7 @@ record OperatorRoutes(
                 : reads.forward(OperatorEndpoint.RAFT_CONFIGURATION, request);
     }
 
-    /** The voters as this agent knows them, even without a leader. */
+    /** Returns the Raft voters known to this agent, which works even without a leader. */
     private RaftConfiguration asSeenHere() {
         String leader = serverClient.leader();
         var rows = new ArrayList<RaftServer>();

@@ -28,21 +28,26 @@ import registry.server.snapshot.RestoreUploader;
 import registry.server.snapshot.SnapshotArchive;
 import registry.server.snapshot.SnapshotEndpoint;
 
-/** {@code /v1/snapshot}: the whole state as a file, and back. Source: Consul 1.9.8 */
+/**
+ * The {@code /v1/snapshot} endpoints, which save and restore the cluster state. Compatible with
+ * Consul 1.9.8.
+ */
 final class SnapshotRoutes {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotRoutes.class);
     private static final String PATH = "/v1/snapshot";
 
-    /** What all servers can keep in memory while it is on its way. */
+    /**
+     * The size limit for an uploaded archive, which every server holds in memory during a restore.
+     */
     private static final long MAX_ARCHIVE = 512L << 20;
 
     private final ForwardingHandler reads;
     private final String datacenter;
 
-    /** Where archives are kept until they are verified; null for the temporary directory. */
+    /** The directory for uploaded archives, or null to use the system's temporary directory. */
     private final @Nullable Path dataDir;
 
-    /** Whether what a killed process has left is removed. */
+    /** Whether temporary files from a previous process have been deleted. */
     @GuardedBy("this")
     private boolean swept;
 
@@ -70,7 +75,8 @@ final class SnapshotRoutes {
 
     private ApiResponse restore(ApiRequest request) throws IOException {
         var restore = new RestoreUploader(reads.servers(request));
-        // Whoever may not do it is refused before he sends an archive.
+        // This call also checks the token, so that an unauthorized client is denied before it
+        // uploads the archive.
         restore.drop();
         Path file = DiskIo.call(this::begin);
         String report;
@@ -90,7 +96,10 @@ final class SnapshotRoutes {
         return report.isEmpty() ? ApiResponse.empty(200) : ApiResponse.text(200, report + "\n");
     }
 
-    /** Converts an archive of Consul, and returns what was taken; empty for any other archive. */
+    /**
+     * Converts a Consul snapshot in place and returns the import report. Returns an empty string
+     * for any other archive.
+     */
     private String translate(Path file) {
         Path translated = Path.of(file + ".translated");
         try {
@@ -102,7 +111,7 @@ final class SnapshotRoutes {
                 imported.writeTo(to);
             }
             Files.move(translated, file, StandardCopyOption.REPLACE_EXISTING);
-            LOG.info("a snapshot of Consul was read: {}", imported.report().text());
+            LOG.info("converted Consul snapshot: {}", imported.report().text());
             return imported.report().text();
         } catch (IOException e) {
             throw ApiException.refused(DurableFiles.explain(e));
@@ -115,11 +124,16 @@ final class SnapshotRoutes {
         try {
             DiskIo.run(() -> Files.deleteIfExists(file));
         } catch (IOException e) {
-            LOG.warn("not deleted: {}", DurableFiles.explain(e));
+            LOG.warn(
+                    "failed to delete temporary snapshot file: error=\"{}\"",
+                    DurableFiles.explain(e));
         }
     }
 
-    /** A file to receive an archive in; those that a killed process has left are removed. */
+    /**
+     * Creates a temporary file for an upload. The first call deletes files left by a previous
+     * process.
+     */
     private synchronized Path begin() throws IOException {
         if (dataDir == null) {
             return Files.createTempFile("registry-restore-", ".snap");

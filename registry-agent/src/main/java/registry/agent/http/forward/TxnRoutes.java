@@ -18,7 +18,10 @@ import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.server.txn.TxnEndpoint;
 
-/** {@code /v1/txn}: steps that are done all or none. Source: Consul 1.9.8. */
+/**
+ * The {@code /v1/txn} endpoint, which applies several operations atomically. Compatible with Consul
+ * 1.9.8.
+ */
 record TxnRoutes(ForwardingHandler reads, AgentConfig config) {
 
     void addTo(RouteTable.Builder table) {

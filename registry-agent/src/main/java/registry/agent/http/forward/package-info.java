@@ -1,4 +1,4 @@
-/** Routes whose answers are the servers'. */
+/** The HTTP routes that are forwarded to the servers. */
 @NullMarked
 package registry.agent.http.forward;
 

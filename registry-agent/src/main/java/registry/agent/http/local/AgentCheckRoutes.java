@@ -16,7 +16,7 @@ import registry.rpc.RouteFlag;
 import registry.rpc.acl.Authorizer;
 import registry.rpc.acl.Resource;
 
-/** {@code /v1/agent/check} and its kin: the checks this agent owns. Source: Consul 1.9.8. */
+/** The {@code /v1/agent/check} and node maintenance endpoints, compatible with Consul 1.9.8. */
 record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
     private static final Set<String> STATUSES =
             Set.of(HealthCheck.PASSING, HealthCheck.WARNING, HealthCheck.CRITICAL);
@@ -75,7 +75,8 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
     }
 
     static CheckDefinition definition(RequestBodyDecoder body) {
-        // Of a check as /v1/agent/checks shows it. Clients older than Consul 1.7 send the output.
+        // Accept a check as /v1/agent/checks returns it. Clients older than Consul 1.7 also send
+        // Output.
         body.ignore("Since", "Output");
         return body.record(CheckDefinition.class);
     }
@@ -98,7 +99,9 @@ record AgentCheckRoutes(LocalState local, LocalPermissions permissions) {
         }
         if (!local.runCheck(request.rest())) {
             throw ApiException.badRequest(
-                    "Check \"" + request.rest() + "\" has no interval: nothing can be run");
+                    "Check \""
+                            + request.rest()
+                            + "\" cannot be run on demand because it has no interval");
         }
         return DONE;
     }

@@ -8,44 +8,45 @@ import registry.agent.token.AgentTokens;
 import registry.api.Member;
 import registry.api.Node;
 
-/** What the API may do to the agent as a whole. */
+/** The agent-wide operations that the HTTP API exposes. */
 public interface AgentControl {
     /**
-     * Re-reads all sources, as SIGHUP does. Nothing changes when one of them is bad.
+     * Reloads the configuration, as SIGHUP does. An invalid configuration is not applied.
      *
-     * @throws registry.api.ApiException INTERNAL with file and reason
+     * @throws registry.api.ApiException if the configuration is invalid
      */
     void reload();
 
     /**
-     * Leaves the cluster and returns when the other members know it. The process ends after the
-     * calling thread, which may write an answer first.
+     * Leaves the cluster gracefully and blocks until the leave is complete. The process exits after
+     * the calling thread has ended, so the caller can still write a response.
      */
     void leave();
 
     /**
-     * Sections and their figures, for {@code registry info} and {@code Stats} of {@code
-     * /v1/agent/self}.
+     * Returns the statistics for {@code registry info} and for {@code Stats} in {@code
+     * /v1/agent/self}, by section.
      */
     SortedMap<String, SortedMap<String, String>> stats();
 
     /**
-     * Hands over each line of the log from now on, until it is closed.
+     * Subscribes to the agent's log until the returned handle is closed.
      *
-     * @param level trace, debug, info, warn or err; may be lower than the agent's own
-     * @param json as the lines of {@code log_json}, else as text
-     * @param lines called on the thread that logs: must not block, and must not log
+     * @param level {@code trace}, {@code debug}, {@code info}, {@code warn} or {@code err}; may be
+     *     more verbose than the agent's log level
+     * @param json whether to format lines as with {@code log_json}
+     * @param lines called on the logging thread; must not block or log
      */
     Closeable tapLog(String level, boolean json, Consumer<String> lines);
 
-    /** The tokens that this agent sends itself. */
+    /** Returns the ACL tokens that this agent uses for its own requests. */
     AgentTokens tokens();
 
-    /** The servers of other datacenters; none where no other is configured. */
+    /** Returns the servers of remote datacenters, or an empty list if none is configured. */
     default List<Member> wanMembers() {
         return List.of();
     }
 
-    /** This node as it registers itself in the catalogue; indexes 0. */
+    /** Returns this node as it is registered in the catalog, with Raft indexes of 0. */
     Node node();
 }

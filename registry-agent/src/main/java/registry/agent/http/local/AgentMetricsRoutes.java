@@ -10,8 +10,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.acl.Resource;
 
 /**
- * {@code /v1/agent/metrics} and {@code /v1/agent/host}: the process and its machine. Source: Consul
- * 1.9.8.
+ * The {@code /v1/agent/metrics} and {@code /v1/agent/host} endpoints, compatible with Consul 1.9.8.
  */
 record AgentMetricsRoutes(Metrics metrics) {
     private static final String PROMETHEUS = "text/plain; version=0.0.4; charset=utf-8";

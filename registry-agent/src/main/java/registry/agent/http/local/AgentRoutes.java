@@ -24,7 +24,10 @@ import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
 import registry.rpc.filter.Filter;
 
-/** {@code /v1/agent}: the agent itself, its members, its life. Source: Consul 1.9.8. */
+/**
+ * The {@code /v1/agent} endpoints for agent information, membership and lifecycle, compatible with
+ * Consul 1.9.8.
+ */
 record AgentRoutes(AgentConfig config, Membership membership, AgentControl control) {
     void addTo(RouteTable.Builder table) {
         table.with(RequiredPermission.NOTHING)
@@ -72,7 +75,7 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
         return self;
     }
 
-    /** What tools read of Consul's, under its names. */
+    /** Returns the subset of Consul's {@code DebugConfig} that third-party tools read. */
     private SortedMap<String, Object> debugConfig() {
         AgentConfig.Ports ports = config.ports();
         List<String> dns = config.dns().addresses();
@@ -115,7 +118,8 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
     }
 
     /**
-     * Returns the settings from which Netdata learns whether and how to read Prometheus metrics.
+     * Returns the telemetry settings, which Netdata uses to decide whether and how to scrape
+     * Prometheus metrics.
      */
     private SortedMap<String, Object> telemetry() {
         AgentConfig.Telemetry settings = config.telemetry();
@@ -182,7 +186,10 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
         return ApiResponse.json(request, asked.stream().filter(filter).toList());
     }
 
-    /** A server by the name and port that it has among datacenters. */
+    /**
+     * Converts a server to a WAN member, named {@code NODE.DATACENTER} and with the WAN gossip
+     * port.
+     */
     private Member wanMember(Member server) {
         var tags = new TreeMap<>(server.tags());
         String port = tags.remove("wan_join_port");
@@ -199,7 +206,8 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
         if (!request.query().first("wan").isEmpty()) {
             throw ApiException.refused(
                     config.node().server()
-                            ? "list the servers of other datacenters in retry_join_wan"
+                            ? "WAN join is not supported at runtime; list the servers of other "
+                                    + "datacenters in retry_join_wan"
                             : "Must be a server to join WAN cluster");
         }
         membership.join(List.of(address));
@@ -211,7 +219,7 @@ record AgentRoutes(AgentConfig config, Membership membership, AgentControl contr
         return ApiResponse.empty(200);
     }
 
-    /** The answers to {@code enable} of the maintenance routes. */
+    /** Parses the required {@code enable} parameter of the maintenance endpoints. */
     static boolean enable(ApiRequest request) {
         if (!request.query().has("enable")) {
             throw ApiException.badRequest("Missing value for enable");

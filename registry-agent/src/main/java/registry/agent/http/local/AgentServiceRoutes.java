@@ -38,16 +38,19 @@ import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
 import registry.rpc.filter.Filter;
 
-/** {@code /v1/agent/service} and its kin: the services this agent owns. Source: Consul 1.9.8. */
+/**
+ * The {@code /v1/agent/service} and {@code /v1/agent/health} endpoints, compatible with Consul
+ * 1.9.8.
+ */
 record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions permissions) {
     private static final Duration USUAL_HOLD = Duration.ofMinutes(10);
     private static final String MAINTENANCE = "maintenance";
 
-    /** From best to worst. */
+    /** The health states, from best to worst. */
     private static final List<String> STATES =
             List.of(HealthCheck.PASSING, HealthCheck.WARNING, HealthCheck.CRITICAL, MAINTENANCE);
 
-    /** How a service fares, with the checks that count. */
+    /** The aggregated health of a service and the checks that determine it. */
     record ServiceHealth(
             String aggregatedStatus, @Nullable AgentService service, @Nullable JsonNode checks) {}
 
@@ -74,7 +77,9 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
                         AgentService.class));
     }
 
-    /** Those of {@code all} that the caller may see and the request's filter takes. */
+    /**
+     * Returns the entries that are visible to the caller and match the request's filter expression.
+     */
     static <T> SortedMap<String, T> filtered(
             ApiRequest request, Map<String, T> all, Predicate<T> visible, Class<T> type) {
         Predicate<T> filter = Filter.of(request.query().first("filter"), type);
@@ -87,7 +92,9 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
         return taken;
     }
 
-    /** One service; with its {@code hash} the answer waits until the definition is another. */
+    /**
+     * Returns one service. With the {@code hash} parameter, blocks until the content hash differs.
+     */
     private ApiResponse service(ApiRequest request) {
         String id = request.rest();
         String known = request.query().first("hash");
@@ -117,7 +124,8 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
     private ApiResponse register(ApiRequest request) {
         ServiceDefinition given =
                 RequestBodyDecoder.read(request.body(), AgentServiceRoutes::definition);
-        // It is registered in the catalogue with the same rights, also after a restart.
+        // Store the token, so that anti-entropy uses the caller's permissions, even after a
+        // restart.
         String token = given.token().isEmpty() ? request.sentToken() : given.token();
         List<CheckDefinition> checks =
                 given.checks().stream().map(check -> check.withAliasToken(token)).toList();
@@ -147,7 +155,8 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
         if (connect != null
                 && (connect.hasNonNull("SidecarService")
                         || connect.hasNonNull("sidecar_service"))) {
-            // Even an empty sidecar would be a second service, which nobody could reach.
+            // Reject even an empty sidecar definition, which would register a second, unreachable
+            // service.
             throw ApiException.badRequest(
                     "Request decode failed: Connect.SidecarService is not supported, there is no service mesh");
         }
@@ -247,7 +256,10 @@ record AgentServiceRoutes(AgentConfig config, LocalState local, LocalPermissions
         return new ServiceHealth(worst, service, shown(checks));
     }
 
-    /** Checks as Consul's client library writes them, which this one endpoint does. */
+    /**
+     * Formats checks as Consul's Go client library does, because Consul uses that format for these
+     * endpoints.
+     */
     private static JsonNode shown(List<HealthCheck> checks) {
         List<HealthCheck> plain =
                 checks.stream()

@@ -22,7 +22,10 @@ import registry.rpc.acl.AclDenials.Refusal;
 import registry.rpc.acl.Resource;
 import registry.server.acl.AclEndpoint;
 
-/** This agent's own tokens, and what it has refused to others. Source: Consul 1.9.8 */
+/**
+ * The endpoints that set this agent's ACL tokens, as in Consul 1.9.8, and that list recent ACL
+ * denials.
+ */
 record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
     void addTo(RouteTable.Builder table) {
         table.with(RequiredPermission.write(Resource.AGENT))
@@ -35,7 +38,7 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
     }
 
     private ApiResponse set(ApiRequest request) throws InterruptedException {
-        // While access control is off this is refused.
+        // This call fails if ACLs are disabled.
         ask(AclEndpoint.GRANT);
         AgentTokenType use = AgentTokenType.of(request.rest()).orElse(null);
         if (use == null) {
@@ -47,13 +50,16 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens) {
         } catch (IOException e) {
             throw new ApiException(
                     ApiException.Kind.INTERNAL,
-                    "the token was not kept: " + DurableFiles.explain(e),
+                    "failed to persist the token: " + DurableFiles.explain(e),
                     e);
         }
         return ApiResponse.empty(200);
     }
 
-    /** What the servers' leader has refused or would have, and this agent itself. */
+    /**
+     * Returns the ACL denials recorded by the leader and by this agent, including requests that
+     * would have been denied.
+     */
     private ApiResponse denials(ApiRequest request) throws InterruptedException {
         var all = new LinkedHashMap<List<String>, Refusal>();
         Stream.concat(

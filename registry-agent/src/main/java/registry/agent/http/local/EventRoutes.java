@@ -25,14 +25,17 @@ import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
 import registry.rpc.filter.BoundedRegex;
 
-/** {@code /v1/event}: user events, sent to all nodes. Source: Consul 1.9.8. */
+/**
+ * The {@code /v1/event} endpoints for user events, which are gossiped to all nodes. Compatible with
+ * Consul 1.9.8.
+ */
 record EventRoutes(AgentConfig config, Membership membership, LocalState local) {
     private static final int MAX_BYTES = 512;
     private static final Duration USUAL_HOLD = Duration.ofMinutes(10);
 
     /**
-     * Whether the filters name this node and a service of it. An event comes from any member, so
-     * everything in it is checked again.
+     * Returns whether the event's filters match this node and its services. The event is validated
+     * again because any member can send one.
      */
     static boolean isMeant(UserEvent event, String node, Collection<AgentService> services) {
         try {
@@ -51,7 +54,7 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
                     ? named.findAny().isPresent()
                     : finds(event.tagFilter(), named.flatMap(service -> service.tags().stream()));
         } catch (PatternSyntaxException | IllegalArgumentException | ApiException e) {
-            return false; // From a member that knows other expressions, or is broken.
+            return false; // The event is invalid or uses unsupported regular expression syntax.
         }
     }
 
@@ -124,7 +127,7 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
         }
     }
 
-    /** Held while the last event is the one that {@code index} names. */
+    /** Lists events. With the {@code index} parameter, blocks until the last event changes. */
     private ApiResponse list(ApiRequest request) {
         ReadOptions options = ReadOptions.of(request, config.queries(), false);
         String known = request.query().first("index");
@@ -141,7 +144,7 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
         return ApiResponse.json(request, events).with("X-Consul-Index", index(events));
     }
 
-    /** The events that the caller may see, of the name that is asked for. */
+    /** Returns the events that the caller may read, filtered by the {@code name} parameter. */
     private List<UserEvent> matching(ApiRequest request) {
         Authorizer caller = request.rights();
         String name = request.query().first("name");
@@ -151,7 +154,10 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
                 .toList();
     }
 
-    /** Not a counter: the two halves of the last event's ID, combined by XOR. */
+    /**
+     * Returns the index of an event list: the XOR of the two halves of the last event's ID. It is
+     * not monotonic.
+     */
     private static String index(List<UserEvent> events) {
         if (events.isEmpty()) {
             return "1";

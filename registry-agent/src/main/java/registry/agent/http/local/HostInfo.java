@@ -17,13 +17,13 @@ import org.jspecify.annotations.Nullable;
 import registry.common.os.TextFiles;
 
 /**
- * The answer to {@code /v1/agent/host}, read from Linux's /proc. Names are Consul's; unknown values
- * are 0 or "".
+ * The collector of the {@code /v1/agent/host} response, which reads Linux's {@code /proc}. Field
+ * names match Consul's. Unknown values are 0 or empty.
  */
 final class HostInfo {
     private static final Path PROC = Path.of("/proc");
 
-    /** Consul's names. */
+    /** The names of Consul's memory fields, separated by spaces. */
     private static final String MEMORY =
             "total available used usedPercent free active inactive wired laundry buffers cached"
                     + " writeBack dirty writeBackTmp shared slab sreclaimable sunreclaim pageTables"
@@ -31,7 +31,7 @@ final class HostInfo {
                     + " swapTotal swapFree mapped vmallocTotal vmallocUsed vmallocChunk"
                     + " hugePagesTotal hugePagesFree hugePageSize";
 
-    /** Texts about a processor: Consul's names, and the kernel's. */
+    /** The {@code /proc/cpuinfo} key for each of Consul's string-valued CPU fields. */
     private static final Map<String, String> TEXTS =
             Map.of(
                     "vendorId", "vendor_id",
@@ -42,7 +42,7 @@ final class HostInfo {
                     "modelName", "model name",
                     "microcode", "microcode");
 
-    /** The body of the answer. */
+    /** The response body. */
     record Facts(
             Map<String, Object> memory,
             @JsonProperty("CPU") List<Map<String, Object>> cpu,
@@ -65,7 +65,8 @@ final class HostInfo {
     }
 
     private static Map<String, Object> memory() {
-        // Names as Consul's, but for their case: MemTotal, Committed_AS.
+        // Strip the "Mem" prefix and underscores (MemTotal, Committed_AS), so that the keys match
+        // Consul's names except for case.
         Map<String, String> info = pairsOf(read("meminfo").replaceAll("(?m)^Mem|_", ""));
         var memory = new LinkedHashMap<String, Object>();
         for (String name : MEMORY.split(" ")) {
@@ -173,13 +174,13 @@ final class HostInfo {
         return whole == 0 ? 0 : part * 100.0 / whole;
     }
 
-    /** A size, or a number of pages. */
+    /** Returns a {@code /proc/meminfo} value in bytes, or unchanged if it is a page count. */
     private static long bytes(Map<String, String> info, String name) {
         String text = info.getOrDefault(name, "");
         return number(text) * (text.endsWith("kB") ? 1024 : 1);
     }
 
-    /** The number at the beginning of a text; 0 when there is none. */
+    /** Parses the leading digits of a string. Returns 0 if there are none. */
     private static long number(@Nullable String text) {
         String digits = text == null ? "" : text.replaceFirst("[^0-9].*", "");
         return digits.isEmpty() ? 0 : Long.parseLong(digits);
@@ -197,7 +198,7 @@ final class HostInfo {
         return text.replace("\"", "");
     }
 
-    /** By name, in any case. */
+    /** Parses {@code key: value} lines into a case-insensitive map. */
     private static Map<String, String> pairsOf(String text) {
         var pairs = new TreeMap<String, String>(String.CASE_INSENSITIVE_ORDER);
         for (String line : text.split("\n", -1)) {

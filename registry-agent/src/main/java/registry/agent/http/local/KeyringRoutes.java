@@ -19,13 +19,14 @@ import registry.rpc.ApiResponse;
 import registry.rpc.acl.Resource;
 
 /**
- * {@code /v1/operator/keyring}: the keys that gossip is encrypted with. The members of the WAN pool
- * are the servers of the LAN pool, and so are its keys. Source: Consul 1.9.8.
+ * The {@code /v1/operator/keyring} endpoints for the gossip encryption keys, compatible with Consul
+ * 1.9.8. There is no separate WAN keyring, so the WAN pool is reported as the LAN pool's servers
+ * with the same keys.
  */
 record KeyringRoutes(Membership membership, String datacenter) {
     private static final String PATH = "/v1/operator/keyring";
 
-    /** The keys of a pool, each with the number of nodes that have it. */
+    /** The keys of a gossip pool, each with the number of nodes that have it installed. */
     record Pool(
             @JsonProperty("WAN") boolean wan,
             String datacenter,
@@ -88,7 +89,11 @@ record KeyringRoutes(Membership membership, String datacenter) {
         return localOnly;
     }
 
-    /** All or, when one node fails, an error that names it: then the change holds on some only. */
+    /**
+     * Runs a keyring operation on the members.
+     *
+     * @throws ApiException naming the nodes that failed. The other nodes have applied the change.
+     */
     private KeyringReport run(KeyringOp op, String key, boolean localOnly) {
         KeyringReport report = membership.keyring(op, key, localOnly);
         if (report.errors().isEmpty()) {

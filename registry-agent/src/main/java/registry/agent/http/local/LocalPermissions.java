@@ -10,8 +10,8 @@ import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
 
 /**
- * The rights that this agent's services and checks need. A check needs those of its service, or
- * else of the node.
+ * The ACL checks for this agent's services and checks. A service check requires permission on its
+ * service, and a node-level check on the node.
  *
  * @param node the name of this agent's node
  */
@@ -21,7 +21,9 @@ record LocalPermissions(LocalState local, String node) {
     }
 
     /**
-     * @param asked how the request names the service
+     * Requires read permission on a service.
+     *
+     * @param requestedAs the ID or name that the request used, for the error message
      */
     void readService(ApiRequest request, String name, String asked) {
         request.rights().require(Permission.read(Resource.SERVICE, name), asked);
@@ -33,23 +35,23 @@ record LocalPermissions(LocalState local, String node) {
                 : new Permission(Resource.SERVICE, access, check.serviceName());
     }
 
-    /** Of a service that exists; an unknown one needs no right. */
+    /** Requires write permission on a service, if it exists. */
     void writeService(ApiRequest request, String id) {
         local.serviceName(id)
                 .ifPresent(name ->
                         request.rights().require(Permission.write(Resource.SERVICE, name), id));
     }
 
-    /** Of a check that exists; an unknown one needs no right. */
+    /** Requires write permission on each existing check with the given ID. */
     void writeCheck(ApiRequest request, String id) {
         Authorizer caller = request.rights();
         local.checksNamed(id).forEach(check -> caller.require(right(check, AccessLevel.WRITE), id));
     }
 
     /**
-     * Of a check that is to be bound to a service.
+     * Requires permission to add a check to a service or to the node.
      *
-     * @param serviceId empty or null for a check of the node
+     * @param serviceId empty or null for a node-level check
      */
     void writeCheckOf(ApiRequest request, @Nullable String serviceId) {
         if (serviceId == null || serviceId.isEmpty()) {

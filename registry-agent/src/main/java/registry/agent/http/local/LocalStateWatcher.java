@@ -6,16 +6,16 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 
-/** Holds requests until something local has changed. */
+/** Support for blocking queries on the agent's local state. */
 final class LocalStateWatcher {
     private LocalStateWatcher() {}
 
     /**
-     * Returns when {@code changed} is true, when {@code hold} has passed, or when the thread is
-     * interrupted: a client that closes only its half of the connection still gets its answer.
+     * Blocks until {@code changed} returns true, the timeout elapses, or the thread is interrupted.
+     * An interrupt does not throw, so that a client that has half-closed its connection still gets
+     * a response.
      *
-     * @param watch registers a callback for changes that may matter, and returns the function that
-     *     removes it
+     * @param watch registers a listener for relevant changes and returns an action that removes it
      */
     static void await(UnaryOperator<Runnable> watch, BooleanSupplier changed, Duration hold) {
         if (changed.getAsBoolean()) {
@@ -25,7 +25,7 @@ final class LocalStateWatcher {
         var changes = new Semaphore(0);
         Runnable unwatch = watch.apply(changes::release);
         try {
-            // A change between the first look and the watch would be missed.
+            // Check again after registering, in case a change happened in between.
             while (!changed.getAsBoolean()
                     && changes.tryAcquire(end - System.nanoTime(), TimeUnit.NANOSECONDS)) {
                 changes.drainPermits();

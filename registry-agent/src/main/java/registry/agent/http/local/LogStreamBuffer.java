@@ -10,8 +10,9 @@ import java.util.Deque;
 import registry.agent.log.AgentLog;
 
 /**
- * Lines of the log for one client. Those that it does not take in time are dropped, and counted in
- * a line in their place: neither the log nor memory waits for it.
+ * A bounded buffer of log lines for one client, so that a slow client cannot block logging or
+ * exhaust memory. Lines that do not fit are dropped and replaced by a warning with their count.
+ * Thread-safe.
  */
 final class LogStreamBuffer {
     private static final int MAX_LINES = 512;
@@ -32,7 +33,10 @@ final class LogStreamBuffer {
         this.json = json;
     }
 
-    /** Called on the thread that logs. */
+    /**
+     * Adds a line without blocking, or drops it if the buffer is full. Called on the logging
+     * thread.
+     */
     synchronized void add(String line) {
         byte[] text = line.getBytes(UTF_8);
         if (lines.size() == MAX_LINES || bytes + text.length > MAX_BYTES) {
@@ -44,7 +48,7 @@ final class LogStreamBuffer {
         notifyAll();
     }
 
-    /** All lines that have come since the last call; waits for the first. */
+    /** Removes and returns all buffered lines, blocking until there is at least one. */
     synchronized byte[] take() throws InterruptedException {
         while (lines.isEmpty()) {
             wait();
@@ -60,7 +64,7 @@ final class LogStreamBuffer {
         return out.toByteArray();
     }
 
-    /** A line as the log's own. */
+    /** Formats the warning about dropped lines like a regular log line. */
     private byte[] dropped(long count) {
         String form =
                 json
@@ -68,7 +72,7 @@ final class LogStreamBuffer {
                         {"@level":"warn","@message":"%2$s","@module":"agent.monitor","@timestamp":"%1$s","count":%3$d}
                         """
                         : "%s [WARN]  agent.monitor: %s: count=%d\n";
-        String message = "lines dropped, this client reads too slowly";
+        String message = "dropped log lines because the client is reading too slowly";
         return form.formatted(AgentLog.TIME.format(Instant.now()), message, count).getBytes(UTF_8);
     }
 }

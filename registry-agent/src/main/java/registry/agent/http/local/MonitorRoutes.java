@@ -13,7 +13,8 @@ import registry.rpc.RouteFlag;
 import registry.rpc.acl.Resource;
 
 /**
- * {@code /v1/agent/monitor}: the agent's log as it is written. Source: Consul 1.9.8.
+ * The {@code /v1/agent/monitor} endpoint, which streams the agent's log. Compatible with Consul
+ * 1.9.8.
  *
  * @param node the name of this agent's node
  */
@@ -37,7 +38,8 @@ record MonitorRoutes(AgentControl control, String node) {
                     var lines = new LogStreamBuffer(json);
                     try (Closeable _ =
                             control.tapLog(level.isEmpty() ? "info" : level, json, lines::add)) {
-                        // Before any line: the client is to know that it is heard.
+                        // Flush the headers immediately, so that the client knows that the
+                        // subscription is active.
                         out.flush();
                         while (true) {
                             byte[] next = lines.take();
@@ -47,13 +49,14 @@ record MonitorRoutes(AgentControl control, String node) {
                             out.write(next);
                         }
                     } catch (InterruptedException e) {
-                        // The end of the answer.
+                        // The client has disconnected or the agent is shutting down. End the
+                        // response normally.
                     }
                 };
         return ApiResponse.empty(200).withContentType(ApiResponse.TEXT).withContent(log);
     }
 
-    /** The token may have lost its right meanwhile. */
+    /** Checks the token again, because its permission may be revoked while the stream is open. */
     private boolean mayRead(ApiRequest request) {
         try {
             NEED.check(request, node);

@@ -12,8 +12,8 @@ import registry.rpc.RouteFlag;
 import registry.rpc.acl.Resource;
 
 /**
- * What clients of Consul ask for and a registry does not have: a service mesh, configuration
- * entries, a profiler. Source: Consul 1.9.8.
+ * Stub endpoints for Consul features that clients call but that are not supported: the service
+ * mesh, configuration entries and profiling. The responses are modeled on Consul 1.9.8.
  */
 record UnsupportedRoutes(boolean debug) {
     private static final String ACL_DISABLED = "ACL support disabled";
@@ -66,7 +66,7 @@ record UnsupportedRoutes(boolean debug) {
                                 request.rest().substring(slash + 1)));
     }
 
-    /** The stacks of all threads, whichever profile was requested: a JVM has no Go profiles. */
+    /** Returns a thread dump for any requested profile, because the JVM has no Go profiles. */
     private ApiResponse profile() {
         return debug ? ApiResponse.text(200, stacks()) : ApiResponse.text(401, ACL_DISABLED);
     }

@@ -1,4 +1,4 @@
-/** Routes that this agent answers itself. */
+/** The HTTP routes that this agent serves locally. */
 @NullMarked
 package registry.agent.http.local;
 

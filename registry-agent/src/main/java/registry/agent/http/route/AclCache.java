@@ -38,29 +38,40 @@ import registry.rpc.acl.Rule;
 import registry.server.acl.AclEndpoint;
 
 /**
- * Knows what tokens may do, for what this agent decides itself. The rights of each token in use are
- * held in a blocking query, so that a change applies here at once. Without servers {@code
- * acl.down_policy} decides.
+ * The cache of resolved ACL tokens, for the permission checks that this agent performs locally.
+ *
+ * <p>Each token in use is refreshed by a blocking query, so changes to its permissions take effect
+ * immediately. While the servers are unreachable, {@code acl.down_policy} applies. This class is
+ * thread-safe.
  */
 public final class AclCache {
     private static final String BEARER = "Bearer ";
 
     /**
-     * A changed default policy does not wake the query for rights; it is noticed when this time is
-     * over.
+     * The wait time of a refresh query. A change of the default policy does not wake the query, so
+     * it is detected only after this time.
      */
     private static final Duration HOLD = Duration.ofSeconds(30);
 
-    /** Longer than any request is held. */
+    /**
+     * The time after which an unused token is evicted. It exceeds the default maximum duration of a
+     * blocking query.
+     */
     private static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(15);
 
-    /** Each cached token takes about 16 KB: its secret, its rules and a blocking query. */
+    /**
+     * The cache capacity. Each token takes about 16 KB for its secret, its rules and a blocking
+     * query.
+     */
     private static final int MAX_TOKENS = 2048;
 
     private static final long PATIENCE_SECONDS = 30;
     private static final Duration RETRY = Duration.ofSeconds(1);
 
-    /** Servers turn access control on when they start. */
+    /**
+     * The interval at which a client agent polls whether ACLs have been enabled, which requires a
+     * server restart.
+     */
     private static final Duration SWITCH = Duration.ofSeconds(30);
 
     private final ServerClient serverClient;
@@ -69,15 +80,20 @@ public final class AclCache {
     private final Executor executor;
     private final Authorizer recovery;
 
-    /** Whether the configuration says if access control is on; else the servers do. */
+    /**
+     * Whether the local configuration determines if ACLs are enabled. Otherwise the agent follows
+     * the servers.
+     */
     private final boolean decided;
 
     private volatile boolean on;
     private final Map<String, CachedToken> tokens = new ConcurrentHashMap<>();
 
     /**
-     * @param own this agent's own tokens
-     * @param executor for work that may block
+     * Creates an empty cache.
+     *
+     * @param agentTokens the tokens configured on this agent
+     * @param executor runs the blocking refresh loops
      */
     public AclCache(
             ServerClient serverClient, AgentTokens own, AgentConfig config, Executor executor) {
@@ -98,19 +114,24 @@ public final class AclCache {
                                 false));
     }
 
-    /** Follows the servers, which may turn access control on for all agents. */
+    /**
+     * Starts tracking whether the servers have ACLs enabled, unless the local configuration
+     * determines that.
+     */
     public void start() {
         if (!decided) {
             executor.execute(this::followSwitch);
         }
     }
 
-    /** Whether access control is on. */
+    /** Returns whether ACLs are enabled. */
     public boolean isOn() {
         return on;
     }
 
-    /** Any answer about a token says that access control is on. */
+    /**
+     * Resolves the anonymous token in a loop. Any successful response means that ACLs are enabled.
+     */
     private void followSwitch() {
         long index = 0;
         try {
@@ -128,7 +149,7 @@ public final class AclCache {
                 }
             }
         } catch (InterruptedException closed) {
-            // There is nothing more to do.
+            // The agent is shutting down.
         }
     }
 
@@ -145,9 +166,9 @@ public final class AclCache {
     }
 
     /**
-     * Returns the secret of the request's token, or else the agent's default token; empty for none.
-     * An oversized secret is truncated and not rejected, because proxies add large bearer tokens
-     * that must not matter while ACLs are disabled.
+     * Returns the secret of the request's token, or else the agent's default token, or an empty
+     * string. An oversized secret is truncated instead of rejected, because proxies add large
+     * bearer tokens that must not cause errors while ACLs are disabled.
      */
     public String secret(QueryString query, UnaryOperator<@Nullable String> headers) {
         String secret = sent(query, headers);
@@ -156,7 +177,10 @@ public final class AclCache {
                 : Strings.truncate(secret, RequestLimits.MAX_TOKEN_LENGTH);
     }
 
-    /** Returns the secret that a request carries, or an empty string. */
+    /**
+     * Returns the secret from the {@code token} parameter, the {@code X-Consul-Token} header or the
+     * bearer token, in that order, or an empty string.
+     */
     public static String sent(QueryString query, UnaryOperator<@Nullable String> headers) {
         String secret = query.first("token");
         if (secret.isEmpty()) {
@@ -175,16 +199,17 @@ public final class AclCache {
         return text == null ? "" : text;
     }
 
-    /** Whether {@link #of} answers without the servers. */
+    /** Returns whether {@link #authorizer} can be called without loading the token first. */
     private boolean knows(String secret) {
         CachedToken known = tokens.get(secret);
         return known != null && known.first.isDone() || isRecovery(secret);
     }
 
     /**
-     * Asks the servers for the rights of a token, if they are not known. Blocks.
+     * Resolves a token through the servers unless it is cached. Blocks for up to 30 seconds.
      *
-     * @throws ApiException FORBIDDEN when there is no such token, else why it is not known
+     * @throws ApiException FORBIDDEN if the token does not exist, or another kind if it cannot be
+     *     resolved
      */
     public void load(String secret) {
         if (knows(secret)) {
@@ -207,7 +232,7 @@ public final class AclCache {
 
     /**
      * Evicts the least recently used tokens while the cache is full. Secrets that the servers have
-     * not confirmed go first, because any client can invent them.
+     * not confirmed are evicted first, because any client can make them up.
      */
     private synchronized void makeRoom() {
         while (tokens.size() >= MAX_TOKENS) {
@@ -220,9 +245,10 @@ public final class AclCache {
     }
 
     /**
-     * The present rights of a token that was loaded. Never blocks.
+     * Returns the current permissions of a loaded token, without blocking.
      *
-     * @throws ApiException FORBIDDEN when the token exists no more
+     * @throws ApiException FORBIDDEN if the token is not cached, was deleted or has expired;
+     *     NO_LEADER if the servers are unreachable and the down policy is {@code deny}
      */
     Authorizer of(String secret) {
         if (isRecovery(secret)) {
@@ -267,9 +293,10 @@ public final class AclCache {
     }
 
     /**
-     * Returns whether a secret belongs to an existing token other than the anonymous token. Blocks.
+     * Returns whether a secret belongs to an existing token other than the anonymous token. Blocks
+     * while the token is resolved.
      *
-     * @throws ApiException if the servers cannot be asked
+     * @throws ApiException if the servers are unreachable
      */
     public boolean authenticates(String secret) {
         try {
@@ -291,7 +318,7 @@ public final class AclCache {
                 && MessageDigest.isEqual(configured.getBytes(UTF_8), secret.getBytes(UTF_8));
     }
 
-    /** The rights of one token, kept equal to the servers'. */
+    /** A cached token, whose permissions are refreshed from the servers in the background. */
     private final class CachedToken {
         private final String secret;
         private final CompletableFuture<Boolean> first = new CompletableFuture<>();
@@ -321,7 +348,9 @@ public final class AclCache {
             tokens.remove(secret, this);
             following.cancel(true);
             first.completeExceptionally(
-                    new ApiException(ApiException.Kind.OVERLOADED, "too many tokens are in use"));
+                    new ApiException(
+                            ApiException.Kind.OVERLOADED,
+                            "too many ACL tokens are in use on this agent, try again later"));
         }
 
         @Nullable Authorizer rights() {
@@ -342,7 +371,7 @@ public final class AclCache {
             return rights;
         }
 
-        /** Returns when the token is not used any more, or there is none. */
+        /** Refreshes the token until it is idle, evicted or deleted, or cannot be resolved. */
         private void follow() {
             long index = 0;
             try {
@@ -363,21 +392,22 @@ public final class AclCache {
                             return;
                         }
                         first.complete(true);
-                        // Servers that start may have another default policy.
+                        // Reset the index, because restarted servers may have a different default
+                        // policy.
                         index = 0;
                         Thread.sleep(RETRY);
                     }
                 }
             } catch (InterruptedException closed) {
-                // Nobody asks any more.
+                // The token was evicted, or the agent is shutting down.
             }
             tokens.remove(secret, this);
         }
 
-        /** Whether there are rights although the servers gave none. */
+        /** Handles a failed refresh and returns whether the token stays cached. */
         private boolean outlives(ApiException error) {
             if (error.kind() == ApiException.Kind.ACL_DISABLED) {
-                // The leader has no access control yet: it has not been restarted with it.
+                // The leader has not been restarted with ACLs enabled yet.
                 rights = Authorizer.ALLOW_ALL;
                 cutOff = false;
                 return true;

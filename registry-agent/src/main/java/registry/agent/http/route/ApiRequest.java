@@ -12,19 +12,19 @@ import registry.rpc.RouteFlag;
 import registry.rpc.acl.Authorizer;
 
 /**
- * One request as handlers see it.
+ * An HTTP request as route handlers see it, independent of the HTTP server.
  *
- * @param path decoded and clean
- * @param rest the part after the route's path: a name, an ID, a key; may be empty and may contain
- *     slashes
- * @param headers the value of a header by its name, null when it is absent
- * @param client address of the peer; null when it has none, as on a UNIX socket
- * @param token the secret of its token, or of the agent's default one; empty for none, and while
- *     access control is off
- * @param known the rights of tokens; null while access control is off
- * @param pretty the JSON of the answer is indented
- * @param body empty when there is none; at most as long as the route allows
- * @param upload the body of a route with {@link RouteFlag#UPLOAD}, as it comes; empty for others
+ * @param path the percent-decoded path
+ * @param rest the part of the path after the route's prefix, such as a name, an ID or a key; may be
+ *     empty or contain slashes
+ * @param headers returns a header's value by name, or null if it is absent
+ * @param client the client's address, or null if it has none, as on a Unix socket
+ * @param token the secret of the request's ACL token or of the agent's default token; empty if
+ *     there is neither
+ * @param aclCache the token cache, or null if ACLs are disabled
+ * @param pretty whether the JSON response should be indented
+ * @param body the request body, within the route's size limit; empty if there is none
+ * @param upload the streamed body for a route with {@link RouteFlag#UPLOAD}; empty for other routes
  */
 public record ApiRequest(
         String method,
@@ -54,35 +54,42 @@ public record ApiRequest(
         return with(body, in);
     }
 
-    /** What its client counts by, see {@link ClientKey}; empty when it has no address. */
+    /**
+     * Returns the client's {@link ClientKey} for per-client quotas, or an empty string if it has no
+     * address.
+     */
     public String clientNetwork() {
         return client == null ? "" : ClientKey.of(client).getHostAddress();
     }
 
-    /** True when the answer may come late: after a change, or when a filter has its turn. */
+    /**
+     * Returns whether the request may block, either as a blocking query or while its filter waits
+     * to be scheduled.
+     */
     public boolean mayWait() {
         return method.equals("GET")
                 && (query.has("index") || query.has("hash") || query.has("filter"));
     }
 
     /**
-     * What its token allows now, for handlers of routes with {@link RequiredPermission#HANDLER}.
+     * Returns the token's current permissions, for routes with {@link RequiredPermission#HANDLER}.
      *
-     * @throws ApiException FORBIDDEN when the token exists no more
+     * @throws ApiException FORBIDDEN if the token no longer exists
      */
     public Authorizer rights() {
         return known == null ? Authorizer.ALLOW_ALL : known.of(token);
     }
 
-    /** The secret that the request came with; empty for none. */
+    /** Returns the secret sent with the request, without the default token, or an empty string. */
     public String sentToken() {
         return AclCache.sent(query, headers);
     }
 
     /**
-     * What stands behind the route's path.
+     * Returns the part of the path after the route's prefix.
      *
-     * @param what such as {@code "node name"}, for the refusal when there is nothing
+     * @param description what that part is, such as {@code "node name"}, for the error message
+     * @throws ApiException BAD_REQUEST if it is empty
      */
     public String name(String what) {
         if (rest.isEmpty()) {
@@ -95,7 +102,7 @@ public record ApiRequest(
         return headers.apply(name);
     }
 
-    /** {@code value} as JSON in the form that the request wants. */
+    /** Serializes a value as JSON, indented if {@link #pretty} is set. */
     @Override
     public byte[] json(@Nullable Object value) {
         return pretty ? Json.writePretty(value) : Json.write(value);

@@ -9,15 +9,16 @@ import registry.api.ApiException;
 import registry.common.client.UrlQuery;
 
 /**
- * The parameters of a URL, in their order; a name may come more than once, a flag has the value "".
+ * The immutable, ordered query parameters of a URL. A name can occur more than once, and a
+ * parameter without a value has an empty string as its value.
  */
 public final class QueryString {
     static final QueryString EMPTY = new QueryString(List.of());
 
-    /** Each look-up goes through all of them. */
+    /** The limit on the number of parameters, because each lookup is a linear scan. */
     private static final int MOST = 1_000;
 
-    /** Name, value, name, value, … */
+    /** Alternating names and values. */
     private final List<String> pairs;
 
     private QueryString(List<String> pairs) {
@@ -25,10 +26,10 @@ public final class QueryString {
     }
 
     /**
-     * The parameters of the text behind the question mark; null when its percent-encoding is
-     * broken.
+     * Parses a raw query string, which may be null. Returns null if its percent-encoding is
+     * malformed.
      *
-     * @throws ApiException when there are too many
+     * @throws ApiException BAD_REQUEST if there are more than 1,000 parameters
      */
     public static @Nullable QueryString parse(@Nullable String raw) {
         if (raw == null || raw.isEmpty()) {
@@ -65,13 +66,13 @@ public final class QueryString {
         return find(name) >= 0;
     }
 
-    /** The first value of a parameter; empty text when it is absent. */
+    /** Returns the first value of a parameter, or an empty string if it is absent. */
     public String first(String name) {
         int at = find(name);
         return at < 0 ? "" : pairs.get(at + 1);
     }
 
-    /** All values of a parameter; empty when it is absent. */
+    /** Returns all values of a parameter, or an empty list if it is absent. */
     public List<String> all(String name) {
         if (find(name) < 0) {
             return List.of();
@@ -85,7 +86,7 @@ public final class QueryString {
         return List.copyOf(values);
     }
 
-    /** Those of these parameters that are there, with all their values. */
+    /** Returns the values of those of the given parameters that are present. */
     public Map<String, List<String>> only(String... names) {
         Map<String, List<String>> found = Map.of();
         for (String name : names) {
@@ -98,7 +99,7 @@ public final class QueryString {
         return found;
     }
 
-    /** The same parameters but for some. */
+    /** Returns a copy without the given parameters. */
     public QueryString without(String... names) {
         var left = new ArrayList<String>(pairs.size());
         for (int at = 0; at < pairs.size(); at += 2) {
@@ -110,7 +111,7 @@ public final class QueryString {
     }
 
     /**
-     * All parameters, sorted by name and encoded, as messages quote them: {@code acquire=x&cas=1}.
+     * Returns the parameters sorted by name and percent-encoded, such as {@code acquire=x&cas=1}.
      */
     public String encoded() {
         var sorted = new UrlQuery();

@@ -9,12 +9,12 @@ import registry.api.json.GoDuration;
 import registry.rpc.Consistency;
 
 /**
- * How fresh an answer has to be and how long it may be held. Source: Consul 1.9.8
+ * The consistency and blocking query options of a read, parsed as in Consul 1.9.8.
  *
- * @param maxStale of a stale answer; zero for any age
- * @param cached the client would take an answer from the agent's cache
- * @param minIndex 0 answers at once
- * @param maxWait jitter included
+ * @param maxStale the maximum age of a stale response, or zero for no limit
+ * @param cached whether the client accepts a response from the agent's cache
+ * @param minIndex the index to block on, or 0 to respond immediately
+ * @param maxWait the maximum time to block, including jitter
  */
 public record ReadOptions(
         Consistency consistency,
@@ -23,7 +23,7 @@ public record ReadOptions(
         long minIndex,
         Duration maxWait) {
 
-    /** The value of {@code X-Consul-Effective-Consistency}. */
+    /** Returns the value of the {@code X-Consul-Effective-Consistency} header. */
     public String effective() {
         return switch (consistency) {
             case DEFAULT -> "leader";
@@ -33,9 +33,11 @@ public record ReadOptions(
     }
 
     /**
-     * @param discovery a read of catalogue or health, which {@code discovery_max_stale} makes stale
-     *     when nothing else is asked
-     * @throws ApiException with Consul's text when parameters are wrong or contradict each other
+     * Parses the options of a request.
+     *
+     * @param discovery whether this is a catalog or health read, which {@code discovery_max_stale}
+     *     makes stale unless the client specifies a consistency mode
+     * @throws ApiException BAD_REQUEST with Consul's message if parameters are invalid or conflict
      */
     public static ReadOptions of(ApiRequest request, Queries config, boolean discovery) {
         QueryString query = request.query();
@@ -85,7 +87,11 @@ public record ReadOptions(
                 "Cannot specify ?" + word + " with ?consistent, conflicting semantics.");
     }
 
-    /** What {@code wait} asks for; zero when it is absent. */
+    /**
+     * Parses the {@code wait} parameter. Returns zero if it is empty.
+     *
+     * @throws ApiException BAD_REQUEST if it is not a valid duration
+     */
     public static Duration waitOf(String text) {
         Duration wait = text.isEmpty() ? Duration.ZERO : duration(text);
         if (wait == null) {
@@ -95,8 +101,8 @@ public record ReadOptions(
     }
 
     /**
-     * The hold for a wish: a default in the place of none, at most the limit, and up to a 16th more
-     * so that not all come back at once.
+     * Returns how long a blocking query may wait: the requested time or the default, capped at the
+     * limit, plus up to 1/16 of jitter so that clients do not all return at the same time.
      */
     public static Duration hold(Duration wish, Duration usual, Duration limit) {
         Duration wait = wish.isPositive() ? wish : usual;
@@ -112,13 +118,13 @@ public record ReadOptions(
         }
         try {
             if (text.charAt(0) != '-' && text.charAt(0) != '+') {
-                // No index ever exceeds the signed range: such a request blocks, as with any index
-                // from the future.
+                // No real index exceeds the signed range, so such a request blocks like any other
+                // with a future index.
                 long index = Long.parseUnsignedLong(text);
                 return index < 0 ? Long.MAX_VALUE : index;
             }
         } catch (NumberFormatException e) {
-            // Said below.
+            // Fall through to the error below.
         }
         throw ApiException.badRequest("Invalid index");
     }

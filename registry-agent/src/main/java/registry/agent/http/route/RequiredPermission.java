@@ -7,17 +7,19 @@ import registry.rpc.acl.Permission;
 import registry.rpc.acl.Resource;
 
 /**
- * What a route needs of the token of a request, and who checks it. Source: Consul's ACL
- * documentation
+ * The ACL permission that a route requires, and where it is enforced. The requirements follow
+ * Consul's ACL documentation.
  */
 public final class RequiredPermission {
-    /** Nothing: the answer is the same for everybody. */
+    /** No permission is required. */
     public static final RequiredPermission NOTHING = new RequiredPermission(null, AccessLevel.DENY);
 
-    /** The servers check the token, which the handler's requests carry. */
+    /** The servers enforce the permission, using the token that is forwarded with the request. */
     public static final RequiredPermission SERVERS = new RequiredPermission(null, AccessLevel.DENY);
 
-    /** The right depends on the request: the handler checks {@link ApiRequest#rights()}. */
+    /**
+     * The permission depends on the request, so the handler checks {@link ApiRequest#authorizer()}.
+     */
     public static final RequiredPermission HANDLER = new RequiredPermission(null, AccessLevel.DENY);
 
     private final @Nullable Resource resource;
@@ -28,24 +30,31 @@ public final class RequiredPermission {
         this.access = access;
     }
 
-    /** To read this agent's node, or a resource without names. */
+    /**
+     * Requires read access to a resource. A named resource is checked with this agent's node name.
+     */
     public static RequiredPermission read(Resource resource) {
         return new RequiredPermission(resource, AccessLevel.READ);
     }
 
-    /** To change this agent's node, or a resource without names. */
+    /**
+     * Requires write access to a resource. A named resource is checked with this agent's node name.
+     */
     public static RequiredPermission write(Resource resource) {
         return new RequiredPermission(resource, AccessLevel.WRITE);
     }
 
-    /** Whether this agent has to know the rights of the token. */
+    /** Returns whether this agent must resolve the token. */
     public boolean isLocal() {
         return this != NOTHING && this != SERVERS;
     }
 
     /**
+     * Enforces the permission if this agent is responsible for it. The token must already be
+     * loaded.
+     *
      * @param node the name of this agent's node
-     * @throws registry.api.ApiException FORBIDDEN when the request's token lacks the right
+     * @throws registry.api.ApiException FORBIDDEN if the token lacks the permission
      */
     public void check(ApiRequest request, String node) {
         if (!isLocal()) {

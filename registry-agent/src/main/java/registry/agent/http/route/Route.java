@@ -4,11 +4,11 @@ import java.util.Set;
 import registry.rpc.RouteFlag;
 
 /**
- * One line of the table of routes.
+ * An entry in the {@link RouteTable}.
  *
- * @param path matches all paths that begin with it if it ends with a slash, any segment at a star,
- *     and otherwise only itself
- * @param need what the request's token has to allow
+ * @param path an exact path, a prefix if it ends with a slash, or a pattern with one {@code *}
+ *     wildcard
+ * @param permission the permission that the request's token must have
  */
 public record Route(
         String method,
@@ -16,7 +16,10 @@ public record Route(
         RequiredPermission need,
         Set<RouteFlag> traits,
         RouteHandler handler) {
-    /** Whether Javalin serves it, as it does unless a trait says why not. */
+    /**
+     * Returns whether Javalin serves this route. Reads, blocking routes and frequently called
+     * routes bypass it.
+     */
     public boolean isOrdinary() {
         return !is(RouteFlag.READ) && !is(RouteFlag.WAITS) && !is(RouteFlag.FREQUENT);
     }

@@ -5,22 +5,22 @@ import org.jspecify.annotations.Nullable;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 
-/** Answers the requests of one route; independent of the HTTP server. */
+/** The handler of one route, independent of the HTTP server. */
 @FunctionalInterface
 public interface RouteHandler {
     /**
-     * Answers. It may wait for a disk, a server or a change, and its thread is interrupted when the
-     * client of a blocking query has gone.
+     * Handles a request. May block on the disk, on a server or until data changes. The thread is
+     * interrupted if the client of a blocking query disconnects.
      *
-     * @throws registry.api.ApiException the refusal, which becomes the answer
+     * @throws registry.api.ApiException to send an error response
      */
     ApiResponse answer(ApiRequest request) throws IOException, InterruptedException;
 
     /**
-     * The answer of a route with {@link RouteFlag#READ}, if it is in memory; else null. Never
-     * waits: the calling thread serves many connections.
+     * Returns the response for a {@link RouteFlag#READ} route if it is available in memory, and
+     * otherwise null. Must not block, because it runs on a selector thread.
      *
-     * @throws registry.api.ApiException the refusal, which becomes the answer
+     * @throws registry.api.ApiException to send an error response
      */
     default @Nullable ApiResponse now(ApiRequest request) {
         return null;

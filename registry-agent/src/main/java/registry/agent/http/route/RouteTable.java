@@ -11,14 +11,14 @@ import org.jspecify.annotations.Nullable;
 import registry.rpc.RouteFlag;
 
 /**
- * All routes, found by path as Go's ServeMux does: the exact one first, then the longest that the
- * path begins with. A star in the middle of a path stands for a name, which may have slashes; such
- * a path counts before those that are only a beginning.
+ * The table of all routes. As in Go's {@code ServeMux}, an exact match takes precedence over the
+ * longest matching prefix. A {@code *} in a path matches any non-empty name, including slashes, and
+ * such a pattern takes precedence over a prefix.
  */
 public final class RouteTable {
     private static final List<String> ORDER = List.of("GET", "POST", "PUT", "DELETE");
 
-    /** The routes of one path, and the {@code Allow} line that names their methods. */
+    /** The routes of one path by method, and the value of the {@code Allow} header for them. */
     public record Resource(String path, Map<String, Route> byMethod, String allow) {
         private boolean fits(String requested) {
             int star = path.indexOf('*');
@@ -27,7 +27,9 @@ public final class RouteTable {
                     && requested.endsWith(path.substring(star + 1));
         }
 
-        /** What stands behind the path of the routes, or in the place of its star. */
+        /**
+         * Returns the part of the requested path that follows the prefix or matches the wildcard.
+         */
         public String restOf(String requested) {
             int star = path.indexOf('*');
             if (star >= 0) {
@@ -49,7 +51,7 @@ public final class RouteTable {
                             .put(route.method(), route);
             if (twin != null) {
                 throw new IllegalStateException(
-                        "two routes " + route.method() + " " + route.path());
+                        "duplicate route: " + route.method() + " " + route.path());
             }
         }
         var resources = new HashMap<String, Resource>();
@@ -64,7 +66,7 @@ public final class RouteTable {
         return new Builder(new ArrayList<>(), RequiredPermission.NOTHING, Set.of());
     }
 
-    /** The resource of a clean path; null when there is none. */
+    /** Returns the resource that matches a path, or null if there is none. */
     public @Nullable Resource find(String path) {
         Resource exact = byPath.get(path);
         if (exact != null) {
@@ -87,7 +89,7 @@ public final class RouteTable {
         return longest;
     }
 
-    /** True when only a slash is missing at the end of the path. */
+    /** Returns whether the path would match exactly with a trailing slash. */
     public boolean lacksSlash(String path) {
         return byPath.containsKey(path + "/");
     }
@@ -108,7 +110,7 @@ public final class RouteTable {
         return (int) path.chars().filter(c -> c == '/').count();
     }
 
-    /** Collects routes. Those that are added to one builder have its need and its traits. */
+    /** A builder that applies its required permission and flags to each route added through it. */
     public static final class Builder {
         private final List<Route> routes;
         private final RequiredPermission need;
@@ -120,7 +122,7 @@ public final class RouteTable {
             this.traits = traits;
         }
 
-        /** Adds to the same table routes with another need and traits of their own. */
+        /** Returns a builder for the same table with a different required permission and flags. */
         public Builder with(RequiredPermission other, RouteFlag... others) {
             return new Builder(routes, other, Set.of(others));
         }

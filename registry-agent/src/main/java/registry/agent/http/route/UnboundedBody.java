@@ -3,7 +3,8 @@ package registry.agent.http.route;
 import registry.rpc.StreamingBody;
 
 /**
- * The body of an answer without an end: the log. It writes and waits until its thread is
- * interrupted: the client has gone, or the agent stops. What was written is a complete answer then.
+ * A response body with no natural end, such as the log stream. It keeps writing until its thread is
+ * interrupted because the client disconnects or the agent shuts down. The response is then
+ * completed normally.
  */
 public interface UnboundedBody extends StreamingBody {}

@@ -9,25 +9,35 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import registry.common.net.PercentEncoding;
 
-/** Paths and parameters as Go's net/http and net/url read and write them. */
+/**
+ * Decoding and normalization of URL paths and parameters, compatible with Go's net/http and
+ * net/url.
+ */
 public final class UrlCodec {
-    /** Letters, marks, numbers, punctuation, symbols and the ASCII blank: Go's unicode.IsPrint. */
+    /**
+     * Letters, marks, numbers, punctuation, symbols and the ASCII space, as in Go's {@code
+     * unicode.IsPrint}.
+     */
     private static final Pattern PRINTABLE =
             Pattern.compile("[ -~]*+[ -~\\p{L}\\p{M}\\p{N}\\p{P}\\p{S}]*+");
 
     private UrlCodec() {}
 
-    /** A path without its percent-encoding; null when the encoding is broken or is not UTF-8. */
+    /**
+     * Decodes a percent-encoded path. Returns null if the encoding is malformed or is not UTF-8.
+     */
     public static @Nullable String decodePath(String raw) {
         if (raw.indexOf('%') < 0) {
             return raw;
         }
-        // Replacing what is not UTF-8 would make two keys one.
+        // Reject invalid UTF-8, because replacement characters would map different keys to the
+        // same one.
         return text(PercentEncoding.decode(raw), CodingErrorAction.REPORT);
     }
 
     /**
-     * A name or value of a parameter, where {@code +} is a blank; null when its encoding is broken.
+     * Decodes a parameter name or value, treating {@code +} as a space. Returns null if the
+     * percent-encoding is malformed.
      */
     public static @Nullable String decodeQuery(String raw) {
         if (raw.indexOf('%') < 0 && raw.indexOf('+') < 0) {
@@ -54,14 +64,14 @@ public final class UrlCodec {
         return PRINTABLE.matcher(text).matches();
     }
 
-    /** True when {@link #clean} would change nothing. */
+    /** Returns whether {@link #clean} would leave the path unchanged. */
     public static boolean isClean(String path) {
         return path.startsWith("/")
                 && !path.contains("//")
                 && (!path.contains("/.") || clean(path).equals(path));
     }
 
-    /** The path without empty, {@code .} and {@code ..} segments; a slash at the end stays. */
+    /** Removes empty segments and resolves {@code .} and {@code ..}, keeping a trailing slash. */
     public static String clean(String path) {
         var kept = new ArrayDeque<String>();
         for (String segment : path.split("/", -1)) {

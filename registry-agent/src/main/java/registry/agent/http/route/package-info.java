@@ -1,4 +1,4 @@
-/** What a request, an answer and a route are, and what a route needs of the token of a request. */
+/** The types that route handlers use: requests, the route table, and ACL requirements. */
 @NullMarked
 package registry.agent.http.route;
 
