@@ -22,7 +22,10 @@ import registry.server.rpc.ServerRoute;
 import registry.server.snapshot.RestoreUploader;
 import registry.server.snapshot.SnapshotArchive;
 
-/** The walls between the agent's packages: each technology is known at one edge. */
+/**
+ * Dependency rules for the agent's packages. Each third-party library is confined to the code that
+ * adapts it.
+ */
 @AnalyzeClasses(packages = "registry.agent", importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {
     private static final String[] REQUEST_HANDLING = {
@@ -157,7 +160,10 @@ class ArchitectureTest {
                 && field.getRawType().isEquivalentTo(ServerRoute.class);
     }
 
-    /** It wires the packages below it. */
+    /**
+     * Returns a rule that no subpackage depends on the given package, which only wires them
+     * together.
+     */
     private static ArchRule isRoot(String name) {
         return noClasses()
                 .that()

@@ -6,24 +6,29 @@ import java.lang.management.ManagementFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 
-/** Whoever sends much must not take much more CPU time than their share. */
+/**
+ * An assertion that CPU time grows about linearly with input size, to detect algorithmic complexity
+ * attacks.
+ */
 public final class CpuTime {
     private static final long FLOOR_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
     private CpuTime() {}
 
     /**
-     * Reads an input of size {@code n}, and one of eight times that, which may take 24 times as
-     * long. It has to be so large that it would take seconds if the time grew with its square.
+     * Asserts that an input of size {@code 8 * n} takes less than 24 times the CPU time of an input
+     * of size {@code n}. Choose {@code n} so that quadratic behavior would take seconds.
      *
-     * @param reading makes an input of a size, and what reads it
+     * @param taskForSize creates an input of the given size and returns the task that processes it
      */
     public static void assertGrowsWithInput(int n, IntFunction<Runnable> reading) {
         long few = Math.max(FLOOR_NANOS, least(reading.apply(n)));
-        assertThat(least(reading.apply(8 * n))).as("nanoseconds for 8 n").isLessThan(24 * few);
+        assertThat(least(reading.apply(8 * n)))
+                .as("CPU nanoseconds for input size 8n")
+                .isLessThan(24 * few);
     }
 
-    /** Of three times: the first ones compile code. */
+    /** Returns the lowest CPU time of three runs, to exclude JIT warmup. */
     private static long least(Runnable reader) {
         var threads = ManagementFactory.getThreadMXBean();
         long least = Long.MAX_VALUE;

@@ -9,7 +9,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The folders are those of a machine: a unit, the link that enables it, and the program. */
+/**
+ * Tests the Consul unit check on a directory tree with a unit file, the link that enables it, and
+ * an executable.
+ */
 class HostMonitorTest {
     @TempDir Path machine;
     private Path units;

@@ -17,7 +17,7 @@ import registry.server.raft.RaftStorage;
 import registry.server.raft.StateMachine;
 import registry.server.storage.NodeStore;
 
-/** A real server, {@code n1}, that is a cluster by itself. */
+/** A real single-server cluster with the node name {@code n1}. */
 public final class SingleServer implements AutoCloseable {
     public final NodeStore store;
     public final Server server;

@@ -17,7 +17,7 @@ import registry.api.ServiceAddress;
 import registry.api.Weights;
 import registry.consul.ConsulAgentStateReader;
 
-/** What a Consul agent has kept in its data directory is read as it was registered. */
+/** Tests the import of registrations from a Consul agent's data directory. */
 class ConsulMigrationTest {
     private static final Instant NOW = Instant.ofEpochSecond(1_800_000_000);
 
@@ -135,7 +135,7 @@ class ConsulMigrationTest {
         assertThat(ConsulMigration.begin(dir).nodeId("")).isEqualTo(id);
         assertThat(ConsulMigration.begin(dir).nodeId("given")).isEqualTo("given");
         Files.writeString(dir.resolve("format"), "1\n");
-        // It has begun and is not complete.
+        // The marker file shows that the import is incomplete, so it runs again.
         assertThat(ConsulMigration.begin(dir).nodeId("")).isEqualTo(id);
         Files.delete(dir.resolve("consul-import"));
         assertThat(ConsulMigration.begin(dir).nodeId("")).isEmpty();

@@ -129,14 +129,14 @@ class CatalogSyncTest {
         assertThat(state.checks().get("t").serviceTags()).containsExactly("other");
         assertThat(state.service("web").orElseThrow().contentHash()).isNotEqualTo(hash);
 
-        // Also by an agent that starts again with its own tags in the file.
+        // The overridden tags also survive a restart with the original tags in the file.
         local.close();
         LocalState restarted = open(files);
         await().atMost(20, SECONDS)
                 .until(() -> restarted.services().get("web").tags().equals(List.of("other")));
         assertThat(servers.services("n1").get("web").tags()).containsExactly("other");
 
-        // Whoever registers anew means it.
+        // An explicit re-registration replaces the overridden tags.
         restarted.addService(service("web", "web", 80, List.of("new"), true), false);
         assertThat(servers.services("n1").get("web").tags()).containsExactly("new");
     }
@@ -165,7 +165,7 @@ class CatalogSyncTest {
         state.reload(new Definitions(services, List.of(Checks.onService(moving, "b")), List.of()));
         await().atMost(20, SECONDS)
                 .until(() -> servers.checks("n1").get("t").serviceId().equals("b"));
-        // By then all that the reload has changed was sent.
+        // By the time this registration returns, the changes from the reload have been pushed.
         state.addService(service("c", "c"), false);
         assertThat(servers.checks("n1")).containsOnlyKeys("t");
     }
@@ -204,8 +204,8 @@ class CatalogSyncTest {
     @Test
     void internalErrorForSomeServicesDoesNotBlockOthers() throws Exception {
         servers.failInternally("bad");
-        // More failing services than the agent sends in parallel, wherever the good ones are
-        // sorted.
+        // Use more failing services than the agent pushes concurrently, so that the test does not
+        // depend on their order.
         Stream<String> ids =
                 IntStream.range(0, 200).mapToObj(i -> (i % 10 == 0 ? "good" : "bad") + i);
         open(files(ids.map(id -> service(id, id)).toArray(ServiceDefinition[]::new)));
@@ -240,7 +240,7 @@ class CatalogSyncTest {
         LocalState state = open(files(service("good", "good")));
         state.onRejections(told::set);
         state.addService(service("bad", "Bad one"), false);
-        // The thread that sends all changes may be the first that is refused.
+        // The background thread may see the rejection first, so wait for the listener.
         await().until(() -> Map.of("bad", "Invalid service address").equals(told.get()));
         servers.refuse("");
         state.addService(service("bad", "Bad one"), false);

@@ -19,7 +19,7 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.catalog.CatalogEndpoint;
 
-/** A catalogue in memory that answers as servers do, and can be taken down. */
+/** A {@link ServerClient} backed by an in-memory catalog, with injectable failures. */
 public final class FakeServers implements ServerClient {
     private static final class Row {
         Node node;
@@ -130,7 +130,7 @@ public final class FakeServers implements ServerClient {
 
     private record NodeView(Node node, List<NodeService> services) {}
 
-    /** How often anybody has read the services of a node. */
+    /** Returns the number of full syncs, counted as non-blocking reads of a node's services. */
     synchronized int comparisons() {
         return comparisons;
     }
@@ -174,13 +174,13 @@ public final class FakeServers implements ServerClient {
         up = true;
     }
 
-    /** There is no leader, and there is one as soon as somebody has seen so. */
+    /** Simulates a missing leader until the first time that a caller observes it. */
     synchronized void downUntilLookedAt() {
         up = false;
         upWhenLookedAt = true;
     }
 
-    /** Registrations of that service are refused from now on. */
+    /** Rejects registrations of the given service from now on. */
     synchronized void refuse(String serviceId) {
         refusing = serviceId;
     }
@@ -195,7 +195,7 @@ public final class FakeServers implements ServerClient {
         responsesTooLarge = true;
     }
 
-    /** The agent has no right on its node. */
+    /** Denies registrations that update the node, as if the agent lacked permission. */
     synchronized void refuseNode() {
         refusingNode = true;
     }
@@ -231,7 +231,7 @@ public final class FakeServers implements ServerClient {
         return calls.size();
     }
 
-    /** Somebody else's registration of a service on a node. */
+    /** Registers a service directly in the catalog, as another client would. */
     public void registerElsewhere(String node, NodeService service, HealthCheck... checks) {
         write(
                 CatalogEndpoint.REGISTER_OWN,

@@ -20,7 +20,7 @@ import registry.api.json.GoDuration;
 import registry.api.json.Json;
 import registry.server.storage.NodeStore;
 
-/** A local state on a real database, with servers in memory; opened and closed as an agent does. */
+/** A {@link LocalState} with a real database and fake servers, opened and closed as in an agent. */
 final class LocalFixture implements AutoCloseable {
     static final Definitions NOTHING = new Definitions(List.of(), List.of(), List.of());
 

@@ -210,7 +210,7 @@ class LocalStateTest {
         assertThat(servers.checks("n1")).containsOnlyKeys("b", "c", "_service_maintenance:web");
     }
 
-    /** Registrator and others register all services again each minute. */
+    /** Covers tools such as Registrator, which re-register all services every minute. */
     @Test
     void registeringAgainKeepsTheStateOfChecksWhoseDefinitionIsTheSame() throws Exception {
         try (var server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
@@ -234,7 +234,7 @@ class LocalStateTest {
                 state.addCheck(alone);
                 assertThat(state.checks()).isEqualTo(health);
                 assertThat(servers.status("n1", "t")).isEqualTo("passing");
-                // The service may have just been started, so it is asked soon.
+                // The check runs again promptly, because the service may have just been restarted.
                 timers.advance(Duration.ofSeconds(1));
                 server.accept().close();
             }
@@ -263,7 +263,8 @@ class LocalStateTest {
         String[] all = {"alive", "alive@b", "alive@node", "ping", "ping@b"};
         assertThat(state.checks()).containsOnlyKeys(all);
 
-        // Both may be meant, so that nobody turns critical who is reported.
+        // The ID is ambiguous, so both checks are updated. Otherwise one would expire despite its
+        // updates.
         state.updateTtl("ping", "passing", "");
         assertThat(state.checks().get("ping").status()).isEqualTo("passing");
         assertThat(state.checks().get("ping@b").status()).isEqualTo("passing");
@@ -341,7 +342,7 @@ class LocalStateTest {
     void changeOfOutputAloneIsPushedInGoodTime() {
         add(service("web", "web", Checks.ttl("a", Duration.ofHours(1), "passing")));
         state.updateTtl("a", "passing", "one");
-        // The first one is what somebody waits for.
+        // The first output is not deferred.
         await().atMost(20, SECONDS)
                 .until(() -> servers.checks("n1").get("a").output().equals("one"));
         long before = servers.callCount();
@@ -475,7 +476,7 @@ class LocalStateTest {
         open(NOTHING);
 
         assertThat(state.services()).isEqualTo(services);
-        // The catalogue knows since when.
+        // The time of the last status change is restored from the catalog.
         await().atMost(20, SECONDS).until(() -> state.checks().equals(checks));
         timers.advance(Duration.ofSeconds(20));
         assertThat(status("a")).isEqualTo("passing");

@@ -38,7 +38,10 @@ import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.health.HealthEndpoint;
 
-/** Local state and a server in one process over one database, as in an agent of a single node. */
+/**
+ * Tests local state against a real server that shares its process and database, as in a single-node
+ * cluster.
+ */
 class RealServerTest {
     private static final Definitions FILES =
             files(
@@ -129,7 +132,7 @@ class RealServerTest {
         state.addService(service("last", "last"), false);
         int before = calls.get();
 
-        // Each makes the agent compare all that it has.
+        // Each external deregistration triggers a full sync.
         for (int times = 1; times <= 2; times++) {
             server.write(
                     CatalogEndpoint.DEREGISTER, new CatalogDeregistration("dc1", "n1", "", "t"));

@@ -27,11 +27,11 @@ import registry.server.catalog.CatalogEndpoint;
 import registry.server.kv.KvEndpoint;
 import registry.server.session.SessionEndpoint;
 
-/** What is counted and measured, as Consul and Prometheus show it. */
+/** Tests the collection of metrics and their Consul, Prometheus and statsd formats. */
 class MetricsTest {
     private static final ServerRequest DESTROY = ServerRequest.of(SessionEndpoint.DESTROY, "id");
 
-    /** 2026-11-22 12:00:40 UTC, as in the captures. */
+    /** The clock, starting at 2026-11-22 12:00:40 UTC as in the recorded Consul responses. */
     private final AtomicLong millis = new AtomicLong(1_795_348_840_000L);
 
     private Metrics metrics(Telemetry telemetry) {
@@ -45,7 +45,7 @@ class MetricsTest {
         return new Telemetry(Duration.ZERO, "host-1", "consul", true, MetricsTargets.NONE);
     }
 
-    /** In the forms of statsd and of DogStatsD, which takes labels and adds the host itself. */
+    /** Covers statsd, statsite and DogStatsD, which supports tags and adds the host name itself. */
     @Test
     void metricsAreSentWhenAnIntervalIsOver() throws Exception {
         try (var statsd = new DatagramSocket(0, InetAddress.getLoopbackAddress());
@@ -102,7 +102,7 @@ class MetricsTest {
             applied.add(value);
         }
         metrics.counter("rpc.query").count();
-        // There is no finished one yet.
+        // No interval has completed yet, so the current one is reported.
         assertThat(metrics.report().samples().getFirst().count()).isEqualTo(3);
         millis.addAndGet(10_000);
         applied.add(100);
@@ -212,7 +212,7 @@ class MetricsTest {
                         new Telemetry(
                                 Duration.ofSeconds(60), "", "consul", true, MetricsTargets.NONE));
         var raft = new RaftMetrics(metrics);
-        // Without a first value Prometheus would not see that there is a second.
+        // Counters must start at 0, or Prometheus would miss their first increment.
         assertThat(metrics.prometheus())
                 .contains("consul_raft_state_candidate 0\n", "consul_raft_state_leader 0\n");
         raft.electionStarted();
@@ -272,7 +272,7 @@ class MetricsTest {
         }
     }
 
-    /** Says yes to every call. */
+    /** A stub that returns {@code true} for every request. */
     private static class NoServers implements ServerClient {
         @Override
         public ApiResponse call(ServerRequest request) {

@@ -89,7 +89,7 @@ class AgentCacheTest {
         assertThat(kept.find(WEB)).isNotNull();
     }
 
-    /** Nobody can take the places of all others. */
+    /** Verifies that one client cannot evict the entries of all others. */
     @Test
     void whoAsksForMostLosesWhatWasAskedLongestAgo() {
         client = InetAddress.ofLiteral("10.0.0.1");

@@ -15,7 +15,7 @@ import registry.rpc.membership.Predecessor;
 import registry.rpc.membership.ServerIdentity;
 import registry.rpc.membership.ServerIdentityPoller.Response;
 
-/** Runs the selector against a set of responding servers, with a clock in seconds. */
+/** Tests the selector with scripted server responses and a clock that advances in whole seconds. */
 class ClusterSelectorTest {
     private final ServerIdentity own = server("s1", "old");
     private final ServerIdentity ownPeer = server("s2", "old");
@@ -52,7 +52,10 @@ class ClusterSelectorTest {
                 server.facts());
     }
 
-    /** Lets exactly these servers respond for some seconds, and returns the selected cluster. */
+    /**
+     * Simulates {@code duration} seconds in which only the given servers respond, and returns the
+     * selected cluster.
+     */
     private String run(int duration, ServerIdentity... responding) {
         for (int i = 0; i < duration; i++) {
             long now = TimeUnit.SECONDS.toNanos(++seconds);

@@ -50,7 +50,7 @@ class FailoverServerClientTest {
         assertThat(text(read(PASSING))).isEqualTo("[own]");
     }
 
-    /** Clients take an equal index for an equal answer. */
+    /** Clients assume that an unchanged index means an unchanged response. */
     @Test
     void anotherDatacenterMeansAnotherIndex() throws InterruptedException {
         near.instances = "[near]";

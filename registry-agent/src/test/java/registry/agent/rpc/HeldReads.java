@@ -11,19 +11,19 @@ import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
-/** Reads that wait in a server until a test answers them. */
+/** Blocking queries that wait in a fake server until the test completes them. */
 final class HeldReads {
     private final List<CompletableFuture<ApiResponse>> held = new CopyOnWriteArrayList<>();
     private final AtomicInteger dropped = new AtomicInteger();
 
-    /** Begins a read on a thread of its own. */
+    /** Starts a read on a new virtual thread. */
     static FutureTask<ApiResponse> begin(ServerClient servers, ServerRequest request) {
         var task = new FutureTask<>(() -> servers.call(request));
         Thread.startVirtualThread(task);
         return task;
     }
 
-    /** What a server's read returns. */
+    /** Blocks the calling server thread until the test completes the read. */
     ApiResponse hold() throws InterruptedException {
         var answer = new CompletableFuture<ApiResponse>();
         held.add(answer);
@@ -47,7 +47,7 @@ final class HeldReads {
         return held.size();
     }
 
-    /** How many were interrupted. */
+    /** Returns the number of reads that were interrupted. */
     int dropped() {
         return dropped.get();
     }

@@ -51,7 +51,7 @@ import registry.server.rpc.LeaderForwarder;
 
 @Execution(ExecutionMode.CONCURRENT)
 class RpcClientTest {
-    /** Types of requests, as they are on the wire. */
+    /** The wire type of a query. {@link #STATUS} is that of a status request. */
     private static final byte ASK = 2;
 
     private static final byte STATUS = 4;
@@ -59,7 +59,7 @@ class RpcClientTest {
     private final List<AutoCloseable> opened = new ArrayList<>();
     private final Gossip gossip = new Gossip();
 
-    /** Members by hand. */
+    /** A membership view that the test controls. */
     private static final class Gossip implements MembershipView {
         final List<Peer> peers = new CopyOnWriteArrayList<>();
         final List<Runnable> listeners = new CopyOnWriteArrayList<>();
@@ -99,7 +99,7 @@ class RpcClientTest {
         public void publish(SortedMap<String, String> facts) {}
     }
 
-    /** A server that holds every question that may be held. */
+    /** A fake server that keeps blocking queries pending until the test completes them. */
     private final class Holder implements ServerClient, AutoCloseable {
         final String name;
         final Transport hub = new Transport(() -> "", null);
@@ -174,8 +174,8 @@ class RpcClientTest {
     }
 
     /**
-     * Their first use takes a second on a busy machine, and a server that answers so late is taken
-     * for silent.
+     * Warms up the JSON codecs. Their first use can take a second on a busy machine, which would
+     * make a server appear unresponsive.
      */
     @BeforeAll
     static void loadCodecs() {
@@ -233,7 +233,7 @@ class RpcClientTest {
         s1.leader = s2.address;
         s2.leader = s2.address;
         RpcClient client = client();
-        // The first server to answer may be the other one.
+        // The follower may be the first server to respond.
         await().until(() ->
                 client.leader().equals(s2.address) && client.peers().contains(s2.address));
         Future<ApiResponse> answer = HeldReads.begin(client, held(0));
@@ -295,7 +295,7 @@ class RpcClientTest {
         assertThat(from(blocked)).isEqualTo("s1");
     }
 
-    /** Frames end at 32 MB. */
+    /** The response exceeds the maximum frame size of 32 MB. */
     @Test
     void largeAnswersComeInPieces() throws Exception {
         var s1 = new Holder("s1");
@@ -357,7 +357,10 @@ class RpcClientTest {
         assertThat(from(answer)).isEqualTo("s1");
     }
 
-    /** It may have been applied before its server died: what comes again says that it does. */
+    /**
+     * The write may have been applied before the server died, so the retry must be identifiable as
+     * a duplicate.
+     */
     @Test
     void aWriteWhoseServerDiesIsSentAgainUnderTheSameId() throws Exception {
         var s1 = new Holder("s1");
@@ -376,7 +379,10 @@ class RpcClientTest {
         assertThat(s2.ids.get(1).oldest()).isEqualTo(2);
     }
 
-    /** Takes links and requests, and answers nothing, as a process that is stopped does. */
+    /**
+     * Starts a server that accepts connections and requests but never responds, like a frozen
+     * process.
+     */
     private String frozen(String name) throws IOException {
         return frozen(name, request -> {});
     }
@@ -414,7 +420,7 @@ class RpcClientTest {
         assertThat(from(answer)).isEqualTo("s2");
     }
 
-    /** Servers that are too busy to answer would get the same work again and again. */
+    /** Retries would only add load to servers that are already too busy to respond. */
     @Test
     void whenNoServerAnswersNothingIsAskedAgain() throws Exception {
         var arrived = new ConcurrentLinkedQueue<Byte>();
@@ -426,6 +432,8 @@ class RpcClientTest {
         HeldReads.begin(client, held(5));
         await().atMost(Duration.ofSeconds(20))
                 .until(() -> Collections.frequency(arrived, STATUS) >= 8);
-        assertThat(Collections.frequency(arrived, ASK)).as("once each").isLessThanOrEqualTo(2);
+        assertThat(Collections.frequency(arrived, ASK))
+                .as("query is sent at most once per server")
+                .isLessThanOrEqualTo(2);
     }
 }

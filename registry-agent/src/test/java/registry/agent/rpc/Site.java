@@ -12,7 +12,7 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.acl.AclEndpoint;
 
-/** The servers of a datacenter, whose only service is set by hand. */
+/** A fake datacenter with one service, whose instances the test sets. */
 final class Site implements ServerClient {
     final Map<String, Site> others = new LinkedHashMap<>();
     String instances = "[]";

@@ -41,7 +41,7 @@ import registry.server.health.HealthEndpoint;
 import registry.server.kv.KvEndpoint;
 import registry.server.rpc.LeaderForwarder;
 
-/** Servers of several datacenters, over real connections. */
+/** Tests federation between servers of several datacenters over real connections. */
 @Execution(ExecutionMode.CONCURRENT)
 class WanDirectoryTest {
     private static final ServerRequest READ = ServerRequest.of(KvEndpoint.GET, "a");
@@ -60,7 +60,7 @@ class WanDirectoryTest {
         }
     }
 
-    /** A server that answers with the name of its datacenter, and leads. */
+    /** A fake leader that responds to reads with the name of its datacenter. */
     private final class Site implements ServerClient, AutoCloseable {
         final String datacenter;
         final List<RequestId> writes = new CopyOnWriteArrayList<>();
@@ -70,8 +70,10 @@ class WanDirectoryTest {
         private final InetSocketAddress at;
 
         /**
-         * @param port 0 for any
-         * @param early a version that knows nothing of other datacenters
+         * Starts the server.
+         *
+         * @param port the port, or 0 for any free port
+         * @param legacy whether to simulate an older version without WAN support
          */
         Site(String datacenter, int port, Datacenters others, boolean early) throws IOException {
             this.datacenter = datacenter;
@@ -149,7 +151,7 @@ class WanDirectoryTest {
         return ConfigLoader.load(sources).config();
     }
 
-    /** A client agent whose only server is {@code site}. */
+    /** Returns the RPC client of a client agent whose only server is {@code site}. */
     private RpcClient clientOf(Site site) {
         Transport transport = own(new Transport(() -> site.datacenter(), null));
         var none = new TreeMap<String, String>();
@@ -197,7 +199,8 @@ class WanDirectoryTest {
         assertThat(read(client)).isEqualTo("dc1");
         assertThat(client.in("dc2").write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
         assertThat(here.writes).isEmpty();
-        // Under the client's own number, so that it is applied once whichever server sends it on.
+        // The write keeps the client's request ID, so it is deduplicated regardless of which
+        // server forwards it.
         assertThat(there.writes).singleElement().extracting(RequestId::number).isEqualTo(1L);
         assertThatThrownBy(() -> read(client.in("dc3"))).hasMessage("No path to datacenter");
 
@@ -220,7 +223,7 @@ class WanDirectoryTest {
         await().until(() -> there.held.dropped() == 1);
     }
 
-    /** It would take the request for one of its own datacenter. */
+    /** An older server would treat the request as one for its own datacenter. */
     @Test
     void serversOfEarlierVersionsAreNotAsked() throws Exception {
         var there = new Site("dc2", 0, Datacenters.NONE, true);
@@ -253,7 +256,7 @@ class WanDirectoryTest {
         await().ignoreExceptions().until(() -> read(servers).equals("dc2"));
     }
 
-    /** It may have what the others have not. */
+    /** The undiscovered datacenter may have instances that the others lack. */
     @Test
     void aDatacenterThatHasNotAnsweredSinceTheStartIsMissing() throws Exception {
         var away = new Site("dc2", 0, Datacenters.NONE, false);
@@ -269,7 +272,10 @@ class WanDirectoryTest {
         assertThat(new FailoverServerClient(client).in("any").call(web).found()).isTrue();
     }
 
-    /** An address may be given to another machine, or a wrong name corrected. */
+    /**
+     * An address can be reassigned to another host, or a misconfigured datacenter name can be
+     * corrected.
+     */
     @Test
     void aServerMayReturnAsOneOfAnotherDatacenter() throws Exception {
         var there = new Site("dc1", 0, Datacenters.NONE, false);

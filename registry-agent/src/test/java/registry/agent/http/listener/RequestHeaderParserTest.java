@@ -25,7 +25,7 @@ class RequestHeaderParserTest {
                             (proxy, method, arguments) ->
                                     method.getReturnType() == boolean.class ? false : null);
 
-    /** Thousands of clients keep their connections, and a cache takes 100 KB each. */
+    /** A header cache would take 100 KB for each of thousands of persistent connections. */
     @Test
     void noHeaderFieldIsKeptForTheNextRequest() throws Exception {
         var parser = new RequestHeaderParser(handler, 8_192, HttpCompliance.RFC9110, "");

@@ -11,7 +11,10 @@ import registry.agent.gossip.UserEvent;
 import registry.api.AgentService;
 import registry.api.json.Json;
 
-/** Which events this node takes. They come from any member, whatever it runs. */
+/**
+ * Tests which user events this node accepts. Any member can send an event, so its content is
+ * untrusted.
+ */
 class EventRoutesTest {
     private static final String ID = "b54fe110-7af5-cafc-d1fb-afc8ba432b1c";
 
@@ -39,7 +42,7 @@ class EventRoutesTest {
                 "~~ | web | v[0-9] | true",
                 "~~ | web | ^v$ | false",
                 "~~ | db | v1 | false",
-                // What Java's expressions know and re2j's do not.
+                // Java supports these expressions, but RE2/J does not.
                 "(?=node).* | ~~ | ~~ | false",
                 "~~ | web++ | ~~ | false",
             })
@@ -47,7 +50,10 @@ class EventRoutesTest {
         assertThat(isMeant(ID, "deploy", node, service, tag, "web")).isEqualTo(meant);
     }
 
-    /** With the first, one event kept a core of each server busy for good. */
+    /**
+     * With a backtracking regex engine, the first pattern would occupy a CPU core on every server
+     * indefinitely.
+     */
     @Test
     void costlyFiltersOfOtherMembersAreNotMeant() {
         String name = "payments-production-frontend-eu-west".repeat(100);
@@ -57,7 +63,7 @@ class EventRoutesTest {
         assertThat(isMeant(ID, "x", "", "p|" + "x".repeat(600), "", name)).isFalse();
     }
 
-    /** They would stay, and break each later request for the list. */
+    /** A stored malformed event would break every later list request. */
     @Test
     void brokenEventsAreNotMeant() {
         assertThat(isMeant("e1", "x", "", "", "", "web")).isFalse();
