@@ -49,14 +49,14 @@ class ArchitectureTest {
     static final ArchRule packagesHaveNoCycles =
             slices().matching("registry.agent.(*)..").should().beFreeOfCycles();
 
-    @ArchTest static final ArchRule nobodyKnowsTheRoot = isRoot("registry.agent");
+    @ArchTest static final ArchRule subpackagesDoNotDependOnRoot = isRoot("registry.agent");
 
     @ArchTest
-    static final ArchRule packagesOfTheHttpApiHaveNoCycles =
+    static final ArchRule httpPackagesHaveNoCycles =
             slices().matching("registry.agent.http.(*)..").should().beFreeOfCycles();
 
     @ArchTest
-    static final ArchRule noPackageOfTheHttpApiKnowsItsRoot = isRoot("registry.agent.http");
+    static final ArchRule httpSubpackagesDoNotDependOnHttpRoot = isRoot("registry.agent.http");
 
     @ArchTest
     static final ArchRule webServerStaysInHttp =
@@ -75,7 +75,7 @@ class ArchitectureTest {
                     .resideInAPackage("org.eclipse.jetty..");
 
     @ArchTest
-    static final ArchRule routesDoNotKnowTheWebServer =
+    static final ArchRule routesDoNotDependOnWebServer =
             noClasses()
                     .that()
                     .resideInAnyPackage(
@@ -101,10 +101,10 @@ class ArchitectureTest {
 
     @ArchTest static final ArchRule jgroupsStaysInGossip = onlyIn("gossip", "org.jgroups..");
 
-    @ArchTest static final ArchRule raftEngineIsTheServersOwn = nowhere("com.alipay..");
+    @ArchTest static final ArchRule agentDoesNotUseJraft = nowhere("com.alipay..");
 
     @ArchTest
-    static final ArchRule rocksDbIsLocalStoresOwn =
+    static final ArchRule onlyLocalStoreUsesRocksDb =
             noClasses()
                     .that(
                             describe(
@@ -173,10 +173,10 @@ class ArchitectureTest {
                 .resideInAPackage(name);
     }
 
-    private static ArchRule onlyIn(String room, String... libraries) {
+    private static ArchRule onlyIn(String subpackage, String... libraries) {
         return noClasses()
                 .that()
-                .resideOutsideOfPackage("registry.agent." + room + "..")
+                .resideOutsideOfPackage("registry.agent." + subpackage + "..")
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage(libraries);

@@ -21,22 +21,22 @@ public final class CpuTime {
      *
      * @param taskForSize creates an input of the given size and returns the task that processes it
      */
-    public static void assertGrowsWithInput(int n, IntFunction<Runnable> reading) {
-        long few = Math.max(FLOOR_NANOS, least(reading.apply(n)));
-        assertThat(least(reading.apply(8 * n)))
+    public static void assertGrowsWithInput(int n, IntFunction<Runnable> taskForSize) {
+        long baselineNanos = Math.max(FLOOR_NANOS, minCpuNanos(taskForSize.apply(n)));
+        assertThat(minCpuNanos(taskForSize.apply(8 * n)))
                 .as("CPU nanoseconds for input size 8n")
-                .isLessThan(24 * few);
+                .isLessThan(24 * baselineNanos);
     }
 
     /** Returns the lowest CPU time of three runs, to exclude JIT warmup. */
-    private static long least(Runnable reader) {
+    private static long minCpuNanos(Runnable task) {
         var threads = ManagementFactory.getThreadMXBean();
-        long least = Long.MAX_VALUE;
+        long minNanos = Long.MAX_VALUE;
         for (int i = 0; i < 3; i++) {
-            long begin = threads.getCurrentThreadCpuTime();
-            reader.run();
-            least = Math.min(least, threads.getCurrentThreadCpuTime() - begin);
+            long startNanos = threads.getCurrentThreadCpuTime();
+            task.run();
+            minNanos = Math.min(minNanos, threads.getCurrentThreadCpuTime() - startNanos);
         }
-        return least;
+        return minNanos;
     }
 }

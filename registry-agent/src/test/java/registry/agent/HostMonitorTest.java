@@ -14,27 +14,27 @@ import org.junit.jupiter.api.io.TempDir;
  * an executable.
  */
 class HostMonitorTest {
-    @TempDir Path machine;
+    @TempDir Path root;
     private Path units;
     private Path link;
 
     @BeforeEach
-    void makeFolders() throws IOException {
-        units = machine.resolve("system");
+    void createDirectories() throws IOException {
+        units = root.resolve("system");
         link = Files.createDirectories(units.resolve("multi-user.target.wants"));
         link = link.resolve("consul.service");
     }
 
     private void enable(String program) throws IOException {
-        Path unit = machine.resolve("consul.service");
-        Path bin = machine.resolve("consul");
-        Files.createSymbolicLink(bin, Files.createFile(machine.resolve(program)));
+        Path unit = root.resolve("consul.service");
+        Path bin = root.resolve("consul");
+        Files.createSymbolicLink(bin, Files.createFile(root.resolve(program)));
         Files.writeString(unit, "[Service]\nExecStart=" + bin + " agent -config-dir=/etc\n");
         Files.createSymbolicLink(link, unit);
     }
 
     @Test
-    void anEnabledConsulIsToldOf() throws IOException {
+    void warnsWhenConsulUnitIsEnabled() throws IOException {
         assertThat(HostMonitor.checkConsulUnit(units)).isEmpty();
         enable("consul-1.9.8");
         assertThat(HostMonitor.checkConsulUnit(units)).get().asString().endsWith("disable consul");
@@ -43,13 +43,13 @@ class HostMonitorTest {
     }
 
     @Test
-    void thisProgramMayHaveTheNameConsul() throws IOException {
+    void ignoresConsulUnitThatStartsRegistry() throws IOException {
         enable("registry");
         assertThat(HostMonitor.checkConsulUnit(units)).isEmpty();
     }
 
     @Test
-    void aMachineMayHaveNoUnits() {
-        assertThat(HostMonitor.checkConsulUnit(machine.resolve("none"))).isEmpty();
+    void ignoresMissingUnitDirectory() {
+        assertThat(HostMonitor.checkConsulUnit(root.resolve("none"))).isEmpty();
     }
 }

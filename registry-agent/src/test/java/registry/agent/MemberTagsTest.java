@@ -19,7 +19,7 @@ class MemberTagsTest {
     }
 
     @Test
-    void othersSeeWhetherAccessControlIsOn() throws ConfigException {
+    void aclsTagReflectsWhetherAclsAreEnabled() throws ConfigException {
         assertThat(MemberTags.of(config("{}"), "id")).containsEntry("acls", "0");
         assertThat(MemberTags.of(config("{\"acl\": {\"enabled\": true}}"), "id"))
                 .containsEntry("acls", "1");

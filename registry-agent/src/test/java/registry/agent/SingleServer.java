@@ -40,21 +40,21 @@ public final class SingleServer implements AutoCloseable {
                 new Server(
                         config,
                         stateMachine -> start(config, stateMachine),
-                        new Alone(),
+                        new EmptyMembership(),
                         System::nanoTime,
                         System.err::println);
     }
 
     private Consensus start(ServerConfig config, StateMachine stateMachine) {
         try {
-            RaftStorage disk = new RaftStorage(store, config.dataDir(), config.nodeName());
-            transport = new Transport(disk::clusterId, null);
+            RaftStorage raftStorage = new RaftStorage(store, config.dataDir(), config.nodeName());
+            transport = new Transport(raftStorage::clusterId, null);
             return new ClusterConsensus(
-                    disk,
+                    raftStorage,
                     config,
                     stateMachine,
                     transport,
-                    new Alone(),
+                    new EmptyMembership(),
                     false,
                     new RaftListener() {});
         } catch (IOException e) {
@@ -69,7 +69,7 @@ public final class SingleServer implements AutoCloseable {
         store.close();
     }
 
-    private record Alone() implements MembershipView {
+    private record EmptyMembership() implements MembershipView {
         @Override
         public List<Peer> all() {
             return List.of();

@@ -27,11 +27,11 @@ class RemoteAliasCheckTest {
             assertThat(results.poll(20, SECONDS))
                     .isEqualTo(CheckResult.critical("Service web could not be found on node n2"));
 
-            servers.registerElsewhere("n2", web());
+            servers.registerExternally("n2", web());
             assertThat(results.poll(20, SECONDS))
                     .isEqualTo(CheckResult.passing("No checks found."));
 
-            servers.registerElsewhere("n2", web(), check("critical"));
+            servers.registerExternally("n2", web(), check("critical"));
             assertThat(results.poll(20, SECONDS))
                     .isEqualTo(CheckResult.critical("Aliased check \"alive\" failing: out"));
         } finally {

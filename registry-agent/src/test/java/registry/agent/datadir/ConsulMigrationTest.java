@@ -38,13 +38,13 @@ class ConsulMigrationTest {
     }
 
     @Test
-    void anEmptyDirectoryHasNothing() throws Exception {
+    void importsNothingFromEmptyDirectory() throws Exception {
         assertThat(read())
                 .isEqualTo(new ConsulMigration.Registrations(List.of(), List.of(), List.of()));
     }
 
     @Test
-    void aServiceHasAllItWasRegisteredWith() throws Exception {
+    void importsAllServiceFields() throws Exception {
         file(
                 "services/a2e3",
                 """
@@ -71,7 +71,7 @@ class ConsulMigrationTest {
     }
 
     @Test
-    void aCheckHasItsKindItsTimesAndWhatWasReportedLast() throws Exception {
+    void importsCheckTypeIntervalAndLastStatus() throws Exception {
         String check =
                 "{\"Check\":{\"Node\":\"n1\",\"CheckID\":\"%s\",\"Name\":\"c\",\"Status\":\"critical\",\"ServiceID\":\"web-1\"},"
                         + "\"ChkType\":{%s}}";
@@ -111,7 +111,7 @@ class ConsulMigrationTest {
     }
 
     @Test
-    void programsAreRunOnlyWhereTheApiMayRegisterThem() throws Exception {
+    void importsScriptChecksOnlyWhenEnabled() throws Exception {
         file(
                 "checks/1",
                 "{\"Check\":{\"CheckID\":\"script\",\"Name\":\"c\"},\"ChkType\":{\"ScriptArgs\":[\"true\"],\"Interval\":10000000000}}");
@@ -122,14 +122,14 @@ class ConsulMigrationTest {
     }
 
     @Test
-    void whatCanNotBeReadIsNamed() throws Exception {
+    void reportsUnreadableFiles() throws Exception {
         file("services/cut", "{\"Service\":{\"ID\":\"a\"");
         assertThat(read().services()).isEmpty();
         assertThat(read().refused()).singleElement().asString().contains("services/cut: ");
     }
 
     @Test
-    void onlyTheFirstStartTakesOver() throws Exception {
+    void importsOnlyUntilMigrationCompletes() throws Exception {
         file("node-id", "88ADA96B-d328-722c-275e-3544b50d6acf\n");
         String id = "88ada96b-d328-722c-275e-3544b50d6acf";
         assertThat(ConsulMigration.begin(dir).nodeId("")).isEqualTo(id);

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static registry.agent.local.LocalFixture.NOTHING;
+import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
 import static registry.agent.local.LocalFixture.files;
 import static registry.agent.local.LocalFixture.service;
 
@@ -45,7 +45,7 @@ class CatalogSyncTest {
     }
 
     @Test
-    void nodeRegistersItselfAndWhatItsFilesDefine() throws Exception {
+    void registersNodeAndFileDefinitionsOnStart() throws Exception {
         open(files(service("web", "web", Checks.ttl("t", TTL, "passing"))));
 
         await().atMost(20, SECONDS).until(() -> servers.status("n1", "t").equals("passing"));
@@ -55,7 +55,7 @@ class CatalogSyncTest {
     }
 
     @Test
-    void startsAsSoonAsThereIsALeader() throws Exception {
+    void syncsOnceLeaderIsAvailable() throws Exception {
         servers.down();
         open(files(service("web", "web")));
         servers.up();
@@ -64,16 +64,16 @@ class CatalogSyncTest {
     }
 
     @Test
-    void entriesOfThisNodeThatItDoesNotKnowAreRemoved() throws Exception {
-        servers.registerElsewhere(
+    void deregistersUnknownEntriesOfThisNode() throws Exception {
+        servers.registerExternally(
                 "n1", instance("stale", List.of()), check("stale check", "stale"));
-        servers.registerElsewhere(
+        servers.registerExternally(
                 "n1",
                 instance("consul", List.of()),
                 check(HealthCheck.SERF_HEALTH, ""),
                 check("lonely", ""));
-        servers.registerElsewhere("n2", instance("others", List.of()));
-        open(NOTHING);
+        servers.registerExternally("n2", instance("others", List.of()));
+        open(NO_DEFINITIONS);
 
         await().atMost(20, SECONDS)
                 .untilAsserted(() -> {
@@ -84,39 +84,39 @@ class CatalogSyncTest {
     }
 
     @Test
-    void whatWasDeletedBehindItsBackComesBackSoon() throws Exception {
+    void restoresEntriesDeletedFromCatalog() throws Exception {
         open(files(service("web", "web", Checks.ttl("t", TTL), Checks.ttl("u", TTL))));
         await().atMost(20, SECONDS).until(() -> servers.checks("n1").size() == 2);
 
-        servers.deregisterElsewhere("n1", "", "u");
+        servers.deregisterExternally("n1", "", "u");
         await().atMost(20, SECONDS).until(() -> servers.checks("n1").size() == 2);
-        servers.deregisterElsewhere("n1", "web", "");
+        servers.deregisterExternally("n1", "web", "");
         await().atMost(20, SECONDS).until(() -> servers.checks("n1").size() == 2);
-        servers.deregisterElsewhere("n1", "", "");
+        servers.deregisterExternally("n1", "", "");
         await().atMost(20, SECONDS)
                 .until(() -> servers.checks("n1").size() == 2 && servers.node("n1") != null);
     }
 
     @Test
-    void whatWasChangedBehindItsBackIsPutRight() throws Exception {
+    void revertsExternalChangeToService() throws Exception {
         open(files(service("web", "web", 80, List.of("a"), false)));
         await().atMost(20, SECONDS).until(() -> servers.services("n1").containsKey("web"));
 
-        servers.registerElsewhere("n1", instance("web", List.of("other")));
+        servers.registerExternally("n1", instance("web", List.of("other")));
 
         await().atMost(20, SECONDS)
                 .until(() -> servers.services("n1").get("web").tags().equals(List.of("a")));
     }
 
     @Test
-    void tagsThatMayBeOverriddenAreTakenOver() throws Exception {
+    void adoptsCatalogTagsWhenTagOverrideIsEnabled() throws Exception {
         Definitions files =
                 files(service("web", "web", 80, List.of("a"), true, Checks.ttl("t", TTL)));
         LocalState state = open(files);
         await().atMost(20, SECONDS).until(() -> servers.checks("n1").containsKey("t"));
         String hash = state.service("web").orElseThrow().contentHash();
 
-        servers.registerElsewhere(
+        servers.registerExternally(
                 "n1",
                 Json.read(
                         """
@@ -142,8 +142,8 @@ class CatalogSyncTest {
     }
 
     @Test
-    void tagsThatWereRegisteredWithoutServersAreNotTakenBack() throws Exception {
-        LocalState state = open(NOTHING);
+    void keepsTagsRegisteredWhileServersAreDown() throws Exception {
+        LocalState state = open(NO_DEFINITIONS);
         state.addService(service("web", "web", 80, List.of("old"), true), false);
         servers.down();
         state.addService(service("web", "web", 80, List.of("new"), true), false);
@@ -155,7 +155,7 @@ class CatalogSyncTest {
     }
 
     @Test
-    void aCheckThatMovesToAnotherServiceStaysInTheCatalogue() throws Exception {
+    void keepsCheckInCatalogWhenItMovesToAnotherService() throws Exception {
         List<ServiceDefinition> services = List.of(service("a", "a"), service("b", "b"));
         var moving = Checks.ttl("t", TTL, "passing");
         LocalState state =
@@ -171,14 +171,14 @@ class CatalogSyncTest {
     }
 
     @Test
-    void aLeaderWhoComesWhileHisAbsenceIsNoticedIsNotMissed() throws Exception {
-        servers.downUntilLookedAt();
+    void syncsWhenLeaderAppearsRightAfterFailedAttempt() throws Exception {
+        servers.downUntilObserved();
         open(files(service("web", "web")));
         await().atMost(5, SECONDS).until(() -> servers.services("n1").containsKey("web"));
     }
 
     @Test
-    void aNewStateIsInTheCatalogueWhenItsReportHasReturned() throws Exception {
+    void syncsStatusBeforeTtlUpdateReturns() throws Exception {
         LocalState state = open(files(service("web", "web", Checks.ttl("t", TTL))));
         await().atMost(20, SECONDS).until(() -> servers.checks("n1").containsKey("t"));
         for (String status : List.of("passing", "warning", "critical", "passing")) {
@@ -188,15 +188,15 @@ class CatalogSyncTest {
     }
 
     @Test
-    void refusedServiceHoldsUpNobodyElse() throws Exception {
-        servers.refuse("bad");
+    void rejectedServiceDoesNotBlockOthers() throws Exception {
+        servers.rejectService("bad");
         LocalState state =
                 open(files(service("bad", "bad"), service("good", "good", Checks.ttl("t", TTL))));
         await().atMost(20, SECONDS).until(() -> servers.checks("n1").containsKey("t"));
 
         state.updateTtl("t", "passing", "");
         await().atMost(20, SECONDS).until(() -> servers.status("n1", "t").equals("passing"));
-        servers.refuse("");
+        servers.rejectService("");
         state.addService(service("bad", "bad"), false);
         assertThat(servers.services("n1")).containsKeys("bad", "good");
     }
@@ -234,42 +234,42 @@ class CatalogSyncTest {
     }
 
     @Test
-    void whatIsRefusedIsToldUntilItIsTaken() throws Exception {
-        var told = new AtomicReference<Map<String, String>>();
-        servers.refuse("bad");
+    void reportsRejectionUntilServiceIsAccepted() throws Exception {
+        var reported = new AtomicReference<Map<String, String>>();
+        servers.rejectService("bad");
         LocalState state = open(files(service("good", "good")));
-        state.onRejections(told::set);
+        state.onRejections(reported::set);
         state.addService(service("bad", "Bad one"), false);
         // The background thread may see the rejection first, so wait for the listener.
-        await().until(() -> Map.of("bad", "Invalid service address").equals(told.get()));
-        servers.refuse("");
+        await().until(() -> Map.of("bad", "Invalid service address").equals(reported.get()));
+        servers.rejectService("");
         state.addService(service("bad", "Bad one"), false);
-        await().until(() -> told.get().isEmpty());
+        await().until(() -> reported.get().isEmpty());
     }
 
     @Test
-    void resultsCountAlthoughTheNodeIsRefused() throws Exception {
+    void syncsCheckResultsWhenNodeUpdateIsDenied() throws Exception {
         LocalState state = open(files(service("web", "web", Checks.ttl("t", TTL, "passing"))));
         await().atMost(20, SECONDS).until(() -> servers.status("n1", "t").equals("passing"));
-        servers.refuseNode();
-        servers.registerElsewhere("n1", instance("web", List.of()));
+        servers.denyNodeUpdates();
+        servers.registerExternally("n1", instance("web", List.of()));
         state.updateTtl("t", "critical", "");
         assertThat(servers.status("n1", "t")).isEqualTo("critical");
     }
 
     @Test
-    void serviceWithItsOwnTokenNeedsNoRightOfTheAgentOnTheNode() throws Exception {
-        servers.refuseNode();
+    void registersServiceWithOwnTokenWhenNodeUpdateIsDenied() throws Exception {
+        servers.denyNodeUpdates();
         open(files(service("web", "web").with("secret", List.of(), Weights.DEFAULT)));
 
         await().atMost(20, SECONDS).until(() -> servers.services("n1").containsKey("web"));
     }
 
     @Test
-    void checkWhoseServiceWasDeletedBringsItAlong() throws Exception {
-        LocalState state = open(NOTHING);
+    void reregistersDeletedServiceWhenCheckIsAdded() throws Exception {
+        LocalState state = open(NO_DEFINITIONS);
         state.addService(service("web", "web", Checks.ttl("t", TTL)), false);
-        servers.deregisterElsewhere("n1", "web", "");
+        servers.deregisterExternally("n1", "web", "");
         state.addCheck(Checks.onService(Checks.ttl("u", TTL), "web"));
 
         assertThat(servers.services("n1")).containsKey("web");
@@ -277,8 +277,8 @@ class CatalogSyncTest {
     }
 
     @Test
-    void changedDescriptionOfTheNodeIsRegistered() throws Exception {
-        LocalState state = open(NOTHING);
+    void syncsChangedNodeMetadata() throws Exception {
+        LocalState state = open(NO_DEFINITIONS);
         await().atMost(20, SECONDS).until(() -> servers.node("n1") != null);
         var node = LocalFixture.node();
         var meta = new TreeMap<>(Map.of("rack", "r1"));
@@ -298,14 +298,14 @@ class CatalogSyncTest {
     }
 
     @Test
-    void nothingIsPushedWhenNothingHasChanged() throws Exception {
+    void pushesNothingWhenStateIsUnchanged() throws Exception {
         LocalState state = open(files(service("web", "web", Checks.ttl("t", TTL, "passing"))));
         await().atMost(20, SECONDS).until(() -> servers.checks("n1").containsKey("t"));
         state.updateTtl("t", "passing", "");
         long before = servers.callCount();
         for (int i = 0; i < 50; i++) {
             state.updateTtl("t", "passing", "");
-            servers.registerElsewhere("n2", instance("noise" + i, List.of()));
+            servers.registerExternally("n2", instance("noise" + i, List.of()));
         }
 
         await().during(Duration.ofMillis(1200))
@@ -314,10 +314,10 @@ class CatalogSyncTest {
     }
 
     @Test
-    void aBurstOfChangesIsComparedWithTheCatalogueWhenItHasEnded() throws Exception {
-        LocalState state = open(NOTHING);
+    void debouncesFullSyncDuringBurstOfChanges() throws Exception {
+        LocalState state = open(NO_DEFINITIONS);
         await().atMost(20, SECONDS).until(() -> servers.node("n1") != null);
-        int before = servers.comparisons();
+        int before = servers.fullSyncCount();
         int pauses = 0;
         long begin = System.nanoTime();
         long last = begin;
@@ -327,8 +327,8 @@ class CatalogSyncTest {
             pauses += now - last > 100_000_000L ? 1 : 0;
             last = now;
         }
-        assertThat(servers.comparisons() - before).isLessThanOrEqualTo(2 + pauses);
-        await().atMost(20, SECONDS).until(() -> servers.comparisons() > before);
+        assertThat(servers.fullSyncCount() - before).isLessThanOrEqualTo(2 + pauses);
+        await().atMost(20, SECONDS).until(() -> servers.fullSyncCount() > before);
     }
 
     private static NodeService instance(String id, List<String> tags) {

@@ -31,10 +31,10 @@ public final class FakeServers implements ServerClient {
     private final SortedMap<String, Row> nodes = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
     private final List<Object> calls = new ArrayList<>();
     private boolean up = true;
-    private int comparisons;
-    private boolean upWhenLookedAt;
-    private String refusing = "";
-    private boolean refusingNode;
+    private int fullSyncCount;
+    private boolean upAfterObserved;
+    private String rejectedServiceId = "";
+    private boolean denyNodeUpdates;
     private String failingPrefix;
     private boolean responsesTooLarge;
     private long index = 1;
@@ -56,7 +56,7 @@ public final class FakeServers implements ServerClient {
     }
 
     private void register(CatalogRegistration r) {
-        if (r.service() != null && r.service().id().equals(refusing)) {
+        if (r.service() != null && r.service().id().equals(rejectedServiceId)) {
             throw ApiException.refused("Invalid service address");
         }
         if (failingPrefix != null
@@ -64,7 +64,7 @@ public final class FakeServers implements ServerClient {
                 && r.service().id().startsWith(failingPrefix)) {
             throw new ApiException(ApiException.Kind.INTERNAL, "command failed");
         }
-        if (refusingNode && !r.skipNodeUpdate()) {
+        if (denyNodeUpdates && !r.skipNodeUpdate()) {
             throw new ApiException(ApiException.Kind.FORBIDDEN, "Permission denied");
         }
         Row row = nodes.computeIfAbsent(r.node(), _ -> new Row());
@@ -125,20 +125,20 @@ public final class FakeServers implements ServerClient {
         if (responsesTooLarge) {
             throw new ApiException(ApiException.Kind.TOO_LARGE, "response too large");
         }
-        return answer(request);
+        return respond(request);
     }
 
     private record NodeView(Node node, List<NodeService> services) {}
 
     /** Returns the number of full syncs, counted as non-blocking reads of a node's services. */
-    synchronized int comparisons() {
-        return comparisons;
+    synchronized int fullSyncCount() {
+        return fullSyncCount;
     }
 
-    private synchronized ApiResponse answer(ServerRequest request) {
+    private synchronized ApiResponse respond(ServerRequest request) {
         if (request.route().name().equals("GET /v1/catalog/node-services/")
                 && request.minIndex() == 0) {
-            comparisons++;
+            fullSyncCount++;
         }
         Row row = nodes.get(request.name());
         Object body =
@@ -156,9 +156,9 @@ public final class FakeServers implements ServerClient {
 
     @Override
     public synchronized String leader() {
-        boolean leads = up;
-        up |= upWhenLookedAt;
-        return leads ? "127.0.0.1:8300" : "";
+        boolean hasLeader = up;
+        up |= upAfterObserved;
+        return hasLeader ? "127.0.0.1:8300" : "";
     }
 
     @Override
@@ -175,14 +175,14 @@ public final class FakeServers implements ServerClient {
     }
 
     /** Simulates a missing leader until the first time that a caller observes it. */
-    synchronized void downUntilLookedAt() {
+    synchronized void downUntilObserved() {
         up = false;
-        upWhenLookedAt = true;
+        upAfterObserved = true;
     }
 
     /** Rejects registrations of the given service from now on. */
-    synchronized void refuse(String serviceId) {
-        refusing = serviceId;
+    synchronized void rejectService(String serviceId) {
+        rejectedServiceId = serviceId;
     }
 
     /** Makes registrations of services with this ID prefix fail with an internal error. */
@@ -196,8 +196,8 @@ public final class FakeServers implements ServerClient {
     }
 
     /** Denies registrations that update the node, as if the agent lacked permission. */
-    synchronized void refuseNode() {
-        refusingNode = true;
+    synchronized void denyNodeUpdates() {
+        denyNodeUpdates = true;
     }
 
     synchronized Node node(String name) {
@@ -232,7 +232,7 @@ public final class FakeServers implements ServerClient {
     }
 
     /** Registers a service directly in the catalog, as another client would. */
-    public void registerElsewhere(String node, NodeService service, HealthCheck... checks) {
+    public void registerExternally(String node, NodeService service, HealthCheck... checks) {
         write(
                 CatalogEndpoint.REGISTER_OWN,
                 new CatalogRegistration(
@@ -248,7 +248,7 @@ public final class FakeServers implements ServerClient {
                         true));
     }
 
-    void deregisterElsewhere(String node, String serviceId, String checkId) {
+    void deregisterExternally(String node, String serviceId, String checkId) {
         write(
                 CatalogEndpoint.DEREGISTER,
                 new CatalogDeregistration("dc1", node, serviceId, checkId));

@@ -22,7 +22,7 @@ import registry.server.storage.NodeStore;
 
 /** A {@link LocalState} with a real database and fake servers, opened and closed as in an agent. */
 final class LocalFixture implements AutoCloseable {
-    static final Definitions NOTHING = new Definitions(List.of(), List.of(), List.of());
+    static final Definitions NO_DEFINITIONS = new Definitions(List.of(), List.of(), List.of());
 
     final NodeStore nodeStore;
     final LocalStore store;

@@ -4,7 +4,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
-import static registry.agent.local.LocalFixture.NOTHING;
+import static registry.agent.local.LocalFixture.NO_DEFINITIONS;
 import static registry.agent.local.LocalFixture.files;
 import static registry.agent.local.LocalFixture.service;
 
@@ -48,7 +48,7 @@ class LocalStateTest {
 
     @BeforeEach
     void open() throws Exception {
-        open(NOTHING);
+        open(NO_DEFINITIONS);
     }
 
     @AfterEach
@@ -79,7 +79,7 @@ class LocalStateTest {
     }
 
     @Test
-    void registrationIsInTheCatalogueWhenItReturnsAsOneChange() {
+    void registersServiceAndChecksInOneRequestBeforeReturning() {
         add(service("web1", "web", Checks.ttl("", TTL, "passing")));
 
         assertThat(servers.services("n1").get("web1").service()).isEqualTo("web");
@@ -89,7 +89,7 @@ class LocalStateTest {
     }
 
     @Test
-    void onlyChecksOfFilesReachTheMetadataOfACloud() throws Exception {
+    void blocksLinkLocalTargetsOnlyForApiChecks() throws Exception {
         String metadata = "169.254.169.254:80";
         open(files(Checks.tcp("of a file", TTL, metadata)));
         state.addCheck(Checks.tcp("of the API", TTL, metadata));
@@ -103,17 +103,17 @@ class LocalStateTest {
     }
 
     @Test
-    void addressOfAServiceIsTaggedWithItsFamily() {
+    void addsTaggedAddressesForIpFamilyOfService() {
         var tagged = new TreeMap<String, ServiceAddress>();
         tagged.put("wan", new ServiceAddress("198.18.0.1", 80));
-        add(addressed("v4", "10.1.2.3", tagged));
-        add(addressed("v6", "2001:db8::1", new TreeMap<>()));
-        add(addressed("name", "db.example", new TreeMap<>()));
+        add(serviceWithAddress("v4", "10.1.2.3", tagged));
+        add(serviceWithAddress("v6", "2001:db8::1", new TreeMap<>()));
+        add(serviceWithAddress("name", "db.example", new TreeMap<>()));
 
-        var own = new ServiceAddress("10.1.2.3", 80);
+        var serviceAddress = new ServiceAddress("10.1.2.3", 80);
         assertThat(state.services().get("v4").taggedAddresses())
-                .containsEntry("lan_ipv4", own)
-                .containsEntry("wan_ipv4", own)
+                .containsEntry("lan_ipv4", serviceAddress)
+                .containsEntry("wan_ipv4", serviceAddress)
                 .containsEntry("wan", new ServiceAddress("198.18.0.1", 80))
                 .hasSize(3);
         assertThat(state.services().get("v6").taggedAddresses())
@@ -123,11 +123,11 @@ class LocalStateTest {
 
     @ParameterizedTest
     @CsvSource({"lan_ipv4,::1,ipv4", "wan_ipv4,x,ipv4", "lan_ipv6,10.0.0.1,ipv6", "wan_ipv6,,ipv6"})
-    void taggedAddressOfTheWrongFamilyIsRefused(String tag, String address, String family) {
+    void rejectsTaggedAddressOfWrongFamily(String tag, String address, String family) {
         var tagged = new TreeMap<String, ServiceAddress>();
         tagged.put(tag, new ServiceAddress(address == null ? "" : address, 1));
 
-        assertThatThrownBy(() -> add(addressed("x", "", tagged)))
+        assertThatThrownBy(() -> add(serviceWithAddress("x", "", tagged)))
                 .isInstanceOf(ApiException.class)
                 .hasMessage(
                         "Service tagged address \""
@@ -138,7 +138,7 @@ class LocalStateTest {
         assertThat(state.services()).isEmpty();
     }
 
-    private static ServiceDefinition addressed(
+    private static ServiceDefinition serviceWithAddress(
             String id, String address, TreeMap<String, ServiceAddress> tagged) {
         return new ServiceDefinition(
                 id,
@@ -160,7 +160,7 @@ class LocalStateTest {
     }
 
     @Test
-    void contentHashChangesWithTheDefinitionOnly() {
+    void contentHashChangesOnlyWithServiceDefinition() {
         add(service("web", "web"));
         String hash = state.service("web").orElseThrow().contentHash();
         assertThat(hash).matches("[0-9a-f]{16}");
@@ -174,21 +174,21 @@ class LocalStateTest {
     }
 
     @Test
-    void watcherHearsOfServicesUntilItIsDropped() {
-        var heard = new AtomicInteger();
-        Runnable drop = state.watchServices(heard::incrementAndGet);
+    void notifiesWatcherUntilItIsRemoved() {
+        var notifications = new AtomicInteger();
+        Runnable unwatch = state.watchServices(notifications::incrementAndGet);
         add(service("web", "web"));
         add(service("other", "web"));
         state.removeService("web");
-        assertThat(heard).hasValue(3);
+        assertThat(notifications).hasValue(3);
 
-        drop.run();
+        unwatch.run();
         add(service("web", "web"));
-        assertThat(heard).hasValue(3);
+        assertThat(notifications).hasValue(3);
     }
 
     @Test
-    void idsDifferInMoreThanCase() {
+    void treatsIdsAsCaseInsensitive() {
         add(service("Web", "web", Checks.ttl("", TTL)));
         add(service("wEB", "web", Checks.ttl("", TTL)));
 
@@ -199,7 +199,7 @@ class LocalStateTest {
     }
 
     @Test
-    void otherChecksStayUnlessTheyAreToBeReplaced() {
+    void keepsExistingChecksUnlessReplaceIsRequested() {
         add(service("web", "web", Checks.ttl("a", TTL), Checks.ttl("b", TTL)));
         maintenance.setForService("web", true, "why");
         add(service("web", "web"));
@@ -212,7 +212,7 @@ class LocalStateTest {
 
     /** Covers tools such as Registrator, which re-register all services every minute. */
     @Test
-    void registeringAgainKeepsTheStateOfChecksWhoseDefinitionIsTheSame() throws Exception {
+    void reregistrationKeepsStateOfUnchangedChecks() throws Exception {
         try (var server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
             server.setSoTimeout(20_000);
             String address = "127.0.0.1:" + server.getLocalPort();
@@ -244,7 +244,7 @@ class LocalStateTest {
     }
 
     @Test
-    void aCheckWithAnotherDefinitionKeepsItsStateUntilItsNextResult() {
+    void redefinedCheckKeepsStateUntilNextResult() {
         add(service("web", "web", Checks.ttl("a", TTL)));
         state.updateTtl("a", "passing", "fine");
         add(service("web", "web", Checks.ttl("a", TTL.plusSeconds(1))));
@@ -254,7 +254,7 @@ class LocalStateTest {
     }
 
     @Test
-    void checksOfTwoServicesMayHaveTheSameId() throws Exception {
+    void qualifiesDuplicateCheckIdsAcrossServices() throws Exception {
         add(service("a", "a", ttl("ping")));
         add(service("b", "b", ttl("ping")));
         state.addCheck(Checks.onService(ttl("alive"), "a"));
@@ -270,7 +270,7 @@ class LocalStateTest {
         assertThat(state.checks().get("ping@b").status()).isEqualTo("passing");
 
         close();
-        open(NOTHING);
+        open(NO_DEFINITIONS);
         assertThat(state.checks()).containsOnlyKeys(all);
         add(service("b", "b", ttl("ping")));
         assertThat(state.checks()).containsOnlyKeys(all);
@@ -281,7 +281,7 @@ class LocalStateTest {
     }
 
     @Test
-    void checksOfFilesMayHaveTheSameNameForTwoServices() {
+    void qualifiesDuplicateCheckNamesFromFiles() {
         CheckDefinition a = Checks.onService(ttl("alive"), "a");
         CheckDefinition b = Checks.onService(ttl("alive"), "b");
         var services = List.of(service("a", "a"), service("b", "b"));
@@ -302,7 +302,7 @@ class LocalStateTest {
     }
 
     @Test
-    void deregistrationIsInTheCatalogueWhenItReturns() {
+    void deregistersFromCatalogBeforeReturning() {
         add(service("web", "web", Checks.ttl("a", TTL)));
 
         assertThat(state.removeService("web")).isTrue();
@@ -312,7 +312,7 @@ class LocalStateTest {
     }
 
     @Test
-    void checkOnItsOwnBelongsToTheNodeOrToAServiceThatExists() {
+    void standaloneCheckRequiresNodeOrExistingService() {
         state.addCheck(Checks.ttl("node ttl", TTL, "passing"));
         assertThat(servers.status("n1", "node ttl")).isEqualTo("passing");
 
@@ -330,7 +330,7 @@ class LocalStateTest {
     }
 
     @Test
-    void changeOfStateIsPushedAtOnce() {
+    void syncsStatusChangeImmediately() {
         add(service("web", "web", Checks.ttl("a", TTL)));
         state.updateTtl("a", "passing", "fine");
 
@@ -339,7 +339,7 @@ class LocalStateTest {
     }
 
     @Test
-    void changeOfOutputAloneIsPushedInGoodTime() {
+    void defersSyncWhenOnlyOutputChanges() {
         add(service("web", "web", Checks.ttl("a", Duration.ofHours(1), "passing")));
         state.updateTtl("a", "passing", "one");
         // The first output is not deferred.
@@ -357,7 +357,7 @@ class LocalStateTest {
     }
 
     @Test
-    void longOutputIsCutAtItsEnd() {
+    void truncatesLongOutput() {
         state.addCheck(Checks.ttl("a", TTL));
         state.updateTtl("a", "passing", "x".repeat(5000));
         assertThat(state.checks().get("a").output())
@@ -372,7 +372,7 @@ class LocalStateTest {
     }
 
     @Test
-    void discardedOutputIsEmpty() {
+    void discardsOutputWhenConfigured() {
         state.addCheck(Checks.ttl("a", TTL));
         state.discardCheckOutput(true);
         state.updateTtl("a", "passing", "noise");
@@ -381,7 +381,7 @@ class LocalStateTest {
     }
 
     @Test
-    void silentTtlCheckTurnsCriticalWithItsLastWords() {
+    void expiredTtlCheckTurnsCriticalWithLastOutput() {
         state.addCheck(Checks.ttl("a", TTL));
         state.updateTtl("a", "passing", "fine");
         timers.advance(TTL.minusMillis(1));
@@ -396,7 +396,7 @@ class LocalStateTest {
     }
 
     @Test
-    void scriptsOfTheApiNeedPermission() {
+    void rejectsApiScriptChecksUnlessEnabled() {
         var check = Checks.script("s", Duration.ofMinutes(1), "true");
         String text =
                 "Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true";
@@ -413,7 +413,7 @@ class LocalStateTest {
     }
 
     @Test
-    void aliasFollowsItsServiceBeforeTheRegistrationReturns() {
+    void updatesAliasBeforeRegistrationReturns() {
         add(service("db", "db"));
         add(service("web", "web", Checks.alias("al", "", "db")));
         assertThat(servers.status("n1", "al")).isEqualTo("passing");
@@ -433,7 +433,7 @@ class LocalStateTest {
     }
 
     @Test
-    void aliasesInACircleEnd() {
+    void terminatesEvaluationOfCyclicAliases() {
         add(service("a", "a"));
         add(service("b", "b"));
         state.addCheck(Checks.onService(Checks.alias("ab", "", "b"), "a"));
@@ -444,7 +444,7 @@ class LocalStateTest {
     }
 
     @Test
-    void serviceThatIsCriticalForTooLongIsDeregistered() {
+    void deregistersServiceThatStaysCritical() {
         add(
                 service(
                         "web",
@@ -463,7 +463,7 @@ class LocalStateTest {
     // Restarts
 
     @Test
-    void everythingOfTheApiIsThereAfterARestartWithItsState() throws Exception {
+    void restoresApiRegistrationsAndStateAfterRestart() throws Exception {
         add(service("web", "web", Checks.ttl("a", TTL), Checks.ttl("b", TTL)));
         state.addCheck(Checks.ttl("node", TTL));
         maintenance.setForService("web", true, "why");
@@ -473,7 +473,7 @@ class LocalStateTest {
         var checks = state.checks();
 
         timers.advance(Duration.ofSeconds(20));
-        open(NOTHING);
+        open(NO_DEFINITIONS);
 
         assertThat(state.services()).isEqualTo(services);
         // The time of the last status change is restored from the catalog.
@@ -483,19 +483,19 @@ class LocalStateTest {
     }
 
     @Test
-    void aCheckThatNobodyRunsKeepsItsState() throws Exception {
+    void checkWithoutTypeKeepsItsStatus() throws Exception {
         local.store.importDefinitions(
                 List.of(),
                 List.of(
                         Json.of(
                                 CheckDefinition.class,
                                 json -> json.put("ID", "lost").put("Name", "lost"))));
-        open(NOTHING);
+        open(NO_DEFINITIONS);
         assertThat(status("lost")).isEqualTo("critical");
     }
 
     @Test
-    void maintenanceOfAFilesServiceOutlivesRestartAndReload() throws Exception {
+    void maintenanceOfFileServiceSurvivesRestartAndReload() throws Exception {
         Definitions files = files(service("web", "web"));
         open(files);
         maintenance.setForNode(true, "kernel");
@@ -508,27 +508,27 @@ class LocalStateTest {
     }
 
     @Test
-    void restartDoesNotTouchTheCatalogue() throws Exception {
+    void restartDoesNotWriteToCatalog() throws Exception {
         add(service("web", "web", Checks.ttl("a", TTL)));
         state.updateTtl("a", "passing", "fine");
         await().atMost(20, SECONDS).until(() -> servers.status("n1", "a").equals("passing"));
         long before = servers.callCount();
 
-        open(NOTHING);
+        open(NO_DEFINITIONS);
         add(service("other", "other"));
 
         assertThat(servers.callCount()).isEqualTo(before + 1);
     }
 
     @Test
-    void ttlThatHasPassedMeanwhileIsCritical() throws Exception {
+    void marksCheckCriticalWhenTtlExpiredDuringDowntime() throws Exception {
         state.addCheck(Checks.ttl("a", TTL));
         state.updateTtl("a", "passing", "fine");
         local.close();
         local = null;
         timers.close();
         timers.advance(Duration.ofMinutes(2));
-        open(NOTHING);
+        open(NO_DEFINITIONS);
 
         assertThat(status("a")).isEqualTo("critical");
         assertThat(state.checks().get("a").output())
@@ -567,7 +567,7 @@ class LocalStateTest {
         lostWrite.putResult("beat", passing);
         lostWrite.submit();
 
-        open(NOTHING);
+        open(NO_DEFINITIONS);
 
         await().until(() ->
                 status("beat").equals("critical") && status("alias").equals("critical"));
@@ -582,27 +582,27 @@ class LocalStateTest {
         timers.advance(Duration.ofSeconds(1));
         state.updateTtl("beat", "passing", "");
 
-        open(NOTHING);
+        open(NO_DEFINITIONS);
         servers.up();
 
         await().until(() -> servers.status("n1", "beat").equals("passing"));
     }
 
     @Test
-    void removedOnesDoNotComeBack() throws Exception {
+    void doesNotRestoreRemovedEntriesAfterRestart() throws Exception {
         add(service("web", "web", Checks.ttl("a", TTL)));
         add(service("db", "db", Checks.ttl("b", TTL)));
         state.removeService("web");
         state.removeCheck("b");
 
-        open(NOTHING);
+        open(NO_DEFINITIONS);
 
         assertThat(state.services()).containsOnlyKeys("db");
         assertThat(state.checks()).isEmpty();
     }
 
     @Test
-    void fileWinsOverTheApiAtLoad() throws Exception {
+    void fileDefinitionOverridesApiRegistrationOnLoad() throws Exception {
         add(service("web", "api", Checks.ttl("a", TTL)));
         Definitions files = files(service("web", "file", Checks.ttl("f", TTL)));
 
@@ -610,12 +610,12 @@ class LocalStateTest {
         assertThat(state.services().get("web").service()).isEqualTo("file");
         assertThat(state.checks()).containsOnlyKeys("a", "f");
 
-        open(NOTHING);
+        open(NO_DEFINITIONS);
         assertThat(state.services()).isEmpty();
     }
 
     @Test
-    void stateOfAFilesCheckSurvivesARestart() throws Exception {
+    void restoresStateOfFileCheckAfterRestart() throws Exception {
         Definitions files = files(service("web", "web", Checks.ttl("", TTL)));
         open(files);
         state.updateTtl("service:web", "passing", "fine");
@@ -627,7 +627,7 @@ class LocalStateTest {
     // Reloads
 
     @Test
-    void reloadDoesNotTouchWhatIsAsBefore() throws Exception {
+    void reloadLeavesUnchangedDefinitionsRunning() throws Exception {
         Path runs = dir.resolve("runs");
         var script = Checks.script("s", Duration.ofHours(1), "echo run >>" + runs);
         state.reload(
@@ -657,7 +657,7 @@ class LocalStateTest {
     }
 
     @Test
-    void changedDefinitionKeepsTheStateOfItsChecks() {
+    void reloadKeepsCheckStateWhenServiceChanges() {
         state.reload(files(service("web", "web", Checks.ttl("t", TTL), Checks.ttl("gone", TTL))));
         state.updateTtl("t", "passing", "fine");
 
@@ -681,17 +681,17 @@ class LocalStateTest {
     }
 
     @Test
-    void reloadLeavesTheApisAlone() {
+    void reloadKeepsApiRegistrations() {
         add(service("api", "api", Checks.ttl("a", TTL, "passing")));
         state.reload(files(service("web", "web")));
-        state.reload(NOTHING);
+        state.reload(NO_DEFINITIONS);
 
         assertThat(state.services()).containsOnlyKeys("api");
         assertThat(status("a")).isEqualTo("passing");
     }
 
     @Test
-    void reloadTakesBackWhatTheApiReplaced() {
+    void reloadRestoresFileDefinitionReplacedThroughApi() {
         state.reload(files(service("web", "file")));
         add(service("web", "api"));
         state.reload(files(service("web", "file")));
@@ -700,22 +700,22 @@ class LocalStateTest {
     }
 
     @Test
-    void badReloadChangesNothing() {
+    void invalidReloadChangesNothing() {
         state.reload(files(service("web", "web")));
-        var lonely =
+        var orphanedCheck =
                 new Definitions(
                         List.of(),
                         List.of(Checks.onService(Checks.ttl("x", TTL), "nope")),
                         List.of());
 
-        assertThatThrownBy(() -> state.reload(lonely))
+        assertThatThrownBy(() -> state.reload(orphanedCheck))
                 .isInstanceOf(ApiException.class)
                 .hasMessageContaining("ServiceID \"nope\" does not exist");
         assertThat(state.services()).containsOnlyKeys("web");
     }
 
     @Test
-    void checksOfFilesOnTheirOwnComeAndGo() {
+    void reloadAddsAndRemovesStandaloneChecks() {
         state.reload(files(Checks.ttl("one", TTL), Checks.ttl("two", TTL)));
         state.updateTtl("one", "passing", "");
         state.reload(files(Checks.ttl("one", TTL), Checks.ttl("three", TTL)));
@@ -725,7 +725,7 @@ class LocalStateTest {
     }
 
     @Test
-    void refusedPushDoesNotRefuseTheRegistration() {
+    void acceptsRegistrationWhileServersAreDown() {
         servers.down();
         add(service("web", "web"));
         assertThat(state.services()).containsKey("web");
@@ -735,14 +735,14 @@ class LocalStateTest {
     }
 
     @Test
-    void stoppedAgentLeavesNoScriptBehind() throws Exception {
+    void killsRunningScriptsOnClose() throws Exception {
         Path pid = dir.resolve("pid");
         state.reload(
                 files(Checks.script("s", Duration.ofHours(1), "echo $$ >" + pid + "; sleep 600")));
         timers.advance(Duration.ofSeconds(1));
         await().atMost(20, SECONDS).until(() -> Files.exists(pid) && Files.size(pid) > 1);
 
-        open(NOTHING);
+        open(NO_DEFINITIONS);
 
         await().atMost(20, SECONDS)
                 .until(() ->
@@ -750,7 +750,7 @@ class LocalStateTest {
     }
 
     @Test
-    void apiWaitsForWhatWasThereBefore() throws Exception {
+    void blocksRegistrationUntilStateIsLoaded() throws Exception {
         add(service("old", "old"));
         local.close();
         try (var nodeStore = NodeStore.open(dir);
@@ -766,12 +766,12 @@ class LocalStateTest {
             Thread registering =
                     Thread.ofVirtual().start(() -> early.addService(service("new", "new"), false));
             await().atMost(20, SECONDS).until(() -> registering.getState() == Thread.State.WAITING);
-            early.load(NOTHING);
+            early.load(NO_DEFINITIONS);
             registering.join();
 
             assertThat(early.services()).containsOnlyKeys("new", "old");
         }
-        open(NOTHING);
+        open(NO_DEFINITIONS);
         assertThat(state.services()).containsOnlyKeys("new", "old");
     }
 }

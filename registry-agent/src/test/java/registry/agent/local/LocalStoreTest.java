@@ -33,7 +33,7 @@ class LocalStoreTest {
     }
 
     @Test
-    void nodeIdIsKept() throws Exception {
+    void persistsNodeId() throws Exception {
         String first = store.nodeId("");
         assertThat(first).hasSize(36);
         close();
@@ -45,7 +45,7 @@ class LocalStoreTest {
     }
 
     @Test
-    void anUnchangedDefinitionIsNotWrittenAgain() {
+    void skipsWriteOfUnchangedDefinition() {
         long first = write(check("alive", "web", 60));
 
         assertThat(write(check("alive", "web", 60))).isEqualTo(first);
@@ -59,7 +59,7 @@ class LocalStoreTest {
     }
 
     @Test
-    void resultsComeBackAsTheyWere() {
+    void roundTripsCheckResults() {
         LocalStore.Changes changes = store.changes();
         changes.putResult("Web", new LocalStore.Result("warning", "é\n", 12, 34));
         changes.submit();
@@ -70,17 +70,17 @@ class LocalStoreTest {
     }
 
     @Test
-    void aNewDatabaseHasTheCopiedRows(@TempDir Path other) throws Exception {
+    void rebuildsDatabaseFromRowBackups(@TempDir Path other) throws Exception {
         String id = store.nodeId("");
         store.importDefinitions(
                 List.of(service("web"), service("gone")), List.of(check("alive", "web", 60)));
         LocalStore.Changes changes = store.changes();
         changes.deleteService("gone");
         store.sync(changes.submit());
-        List<RowBackups.Row> copies = new RowBackups(dir).read();
-        assertThat(LocalStore.nodeId(copies)).isEqualTo(id);
+        List<RowBackups.Row> backups = new RowBackups(dir).read();
+        assertThat(LocalStore.nodeId(backups)).isEqualTo(id);
         try (NodeStore fresh = NodeStore.open(other)) {
-            copies.forEach(row -> fresh.put(row.family(), row.key(), row.value(), false));
+            backups.forEach(row -> fresh.put(row.family(), row.key(), row.value(), false));
             var recovered = new LocalStore(fresh);
             assertThat(recovered.load()).isEqualTo(store.load());
             assertThat(recovered.nodeId("")).isEqualTo(id);

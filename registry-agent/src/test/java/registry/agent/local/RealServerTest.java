@@ -105,7 +105,7 @@ class RealServerTest {
     }
 
     @Test
-    void whatTheCatalogueHasIsNotSentAgain() throws Exception {
+    void fullSyncDoesNotResendUnchangedEntries() throws Exception {
         await().atMost(20, SECONDS).until(() -> status("t").equals("passing"));
         var service =
                 Json.read(
@@ -127,7 +127,7 @@ class RealServerTest {
         state.addService(service.with("", List.of(check), service.weights()), false);
         await().atMost(20, SECONDS)
                 .until(() ->
-                        new String(ask(HealthEndpoint.NODE).body(), UTF_8)
+                        new String(query(HealthEndpoint.NODE).body(), UTF_8)
                                 .contains("connection refused"));
         state.addService(service("last", "last"), false);
         int before = calls.get();
@@ -144,7 +144,7 @@ class RealServerTest {
     private String status(String checkId) throws InterruptedException {
         try {
             for (HealthCheck check :
-                    Json.read(ask(HealthEndpoint.NODE).body(), HealthCheck[].class)) {
+                    Json.read(query(HealthEndpoint.NODE).body(), HealthCheck[].class)) {
                 if (check.checkId().equals(checkId)) {
                     return check.status();
                 }
@@ -155,7 +155,7 @@ class RealServerTest {
         return "";
     }
 
-    private ApiResponse ask(RpcRoute route) throws InterruptedException {
+    private ApiResponse query(RpcRoute route) throws InterruptedException {
         return server.call(ServerRequest.of(route, "n1"));
     }
 }

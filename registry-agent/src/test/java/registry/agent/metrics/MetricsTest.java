@@ -47,7 +47,7 @@ class MetricsTest {
 
     /** Covers statsd, statsite and DogStatsD, which supports tags and adds the host name itself. */
     @Test
-    void metricsAreSentWhenAnIntervalIsOver() throws Exception {
+    void sendsCompletedIntervalToStatsdSinks() throws Exception {
         try (var statsd = new DatagramSocket(0, InetAddress.getLoopbackAddress());
                 var dogstatsd = new DatagramSocket(0, InetAddress.getLoopbackAddress());
                 var statsite = new ServerSocket(0, 5, InetAddress.getLoopbackAddress())) {
@@ -95,7 +95,7 @@ class MetricsTest {
     }
 
     @Test
-    void aFinishedIntervalIsShown() {
+    void reportsLastCompletedInterval() {
         Metrics metrics = metrics(plain());
         Series applied = metrics.sample("kvs.apply");
         for (double value : new double[] {1, 2, 6}) {
@@ -130,7 +130,7 @@ class MetricsTest {
     }
 
     @Test
-    void requestsHaveTheNamesOfBothTimes() {
+    void reportsRequestsUnderCurrentAndLegacyNames() {
         Metrics metrics = metrics(plain());
         metrics.requests("GET", "/v1/kv/").add(2);
         assertThat(metrics.report().samples())
@@ -147,7 +147,7 @@ class MetricsTest {
     }
 
     @Test
-    void gaugesCarryTheHostUnlessItIsDisabled() {
+    void prefixesGaugesWithHostnameUnlessDisabled() {
         assertThat(metrics(plain()).report().gauges().getFirst().name())
                 .isEqualTo("consul.host-1.runtime.alloc_bytes");
         var without = new Telemetry(Duration.ZERO, "", "my", true, MetricsTargets.NONE);
@@ -156,7 +156,7 @@ class MetricsTest {
     }
 
     @Test
-    void prometheusReadsTotalsAndQuantiles() {
+    void exportsTotalsAndQuantilesToPrometheus() {
         Metrics metrics =
                 metrics(
                         new Telemetry(
@@ -206,7 +206,7 @@ class MetricsTest {
     }
 
     @Test
-    void raftHasTheNamesOfConsulsDashboards() {
+    void reportsRaftMetricsUnderConsulNames() {
         Metrics metrics =
                 metrics(
                         new Telemetry(
@@ -231,9 +231,9 @@ class MetricsTest {
     }
 
     @Test
-    void writesAreMeasuredUnderConsulsNames() throws InterruptedException {
+    void measuresWritesUnderConsulNames() throws InterruptedException {
         Metrics metrics = metrics(plain());
-        var metered = new MeteredServerClient(new NoServers(), metrics, false);
+        var metered = new MeteredServerClient(new StubServers(), metrics, false);
         metered.call(DESTROY);
         metered.call(ServerRequest.of(KvEndpoint.PUT, "k"));
         assertThat(metrics.report().samples())
@@ -242,13 +242,13 @@ class MetricsTest {
     }
 
     @Test
-    void requestsOfClientAgentsAreCountedAndTheirFailures() throws InterruptedException {
+    void countsRpcsAndFailuresOnClientAgent() throws InterruptedException {
         Metrics metrics =
                 metrics(
                         new Telemetry(
                                 Duration.ofSeconds(60), "", "consul", true, MetricsTargets.NONE));
-        var answering = new MeteredServerClient(new NoServers(), metrics, true);
-        answering.call(DESTROY);
+        var succeeding = new MeteredServerClient(new StubServers(), metrics, true);
+        succeeding.call(DESTROY);
         for (ApiException error : List.of(ApiException.noLeader(), ApiException.notFound("x"))) {
             var failing = new MeteredServerClient(new Failing(error), metrics, true);
             assertThatThrownBy(() -> failing.call(DESTROY)).isSameAs(error);
@@ -259,7 +259,7 @@ class MetricsTest {
                 .contains("consul_client_rpc 5\n", "consul_client_rpc_failed 2\n");
     }
 
-    private static final class Failing extends NoServers {
+    private static final class Failing extends StubServers {
         private final ApiException error;
 
         Failing(ApiException error) {
@@ -273,7 +273,7 @@ class MetricsTest {
     }
 
     /** A stub that returns {@code true} for every request. */
-    private static class NoServers implements ServerClient {
+    private static class StubServers implements ServerClient {
         @Override
         public ApiResponse call(ServerRequest request) {
             return ApiResponse.json("true".getBytes(UTF_8));

@@ -20,17 +20,17 @@ class AgentCacheTest {
     private static final ServerRequest WEB = ServerRequest.of(HealthEndpoint.SERVICE, "web");
 
     private final Site site = new Site();
-    private final AgentCache kept = new AgentCache();
+    private final AgentCache cache = new AgentCache();
     private InetAddress client;
 
-    private ApiResponse read(ServerRequest wanted) {
-        ApiResponse known = kept.find(wanted);
-        if (known != null) {
-            return known;
+    private ApiResponse read(ServerRequest request) {
+        ApiResponse cached = cache.find(request);
+        if (cached != null) {
+            return cached;
         }
         try {
-            ApiResponse reply = site.call(wanted);
-            kept.put(client, site, wanted, reply);
+            ApiResponse reply = site.call(request);
+            cache.put(client, site, request, reply);
             return reply;
         } catch (InterruptedException e) {
             throw new IllegalStateException(e);
@@ -42,7 +42,7 @@ class AgentCacheTest {
     }
 
     @Test
-    void anAnswerFollowsItsChangesAndStaysWhileNobodyCanBeAsked() {
+    void refreshesEntryAndServesItWhileServersAreUnreachable() {
         site.set("[a]");
         ApiResponse first = read(WEB);
         var blocked =
@@ -51,7 +51,7 @@ class AgentCacheTest {
         site.set("[b]");
         assertThat(blocked.join().body()).asString(UTF_8).isEqualTo("[b]");
 
-        site.away(true);
+        site.setUnreachable(true);
         site.set("[c]");
         await().until(() -> !read(WEB).known().leader());
         assertThat(read(WEB).known().filtered()).isTrue();
@@ -59,7 +59,7 @@ class AgentCacheTest {
         await().until(() -> read(WEB).lastContactMillis() > 0);
         assertThatThrownBy(() -> read(WEB.withToken("other"))).hasMessage("away");
 
-        site.away(false);
+        site.setUnreachable(false);
         await().until(() -> text().equals("[c]"));
         assertThat(read(WEB).known().leader()).isTrue();
     }
@@ -67,14 +67,14 @@ class AgentCacheTest {
     @Test
     void ageIncludesAgeAtServerAndTimeInCache() throws InterruptedException {
         ApiResponse first = site.call(WEB);
-        kept.put(
+        cache.put(
                 client,
                 site,
                 WEB,
                 first.with(new ApiResponse.QueryMeta(false, first.index(), true, 60_000)));
         await().until(() -> read(WEB).lastContactMillis() > 60_000);
 
-        kept.put(client, site, WEB, site.call(WEB));
+        cache.put(client, site, WEB, site.call(WEB));
 
         assertThat(read(WEB).lastContactMillis()).isLessThan(60_000);
     }
@@ -85,13 +85,13 @@ class AgentCacheTest {
                 ServerRequest.of(WEB.route(), "web", Map.of("tag", List.of("x".repeat(100_000))));
         read(large);
         read(WEB);
-        assertThat(kept.find(large)).isNull();
-        assertThat(kept.find(WEB)).isNotNull();
+        assertThat(cache.find(large)).isNull();
+        assertThat(cache.find(WEB)).isNotNull();
     }
 
     /** Verifies that one client cannot evict the entries of all others. */
     @Test
-    void whoAsksForMostLosesWhatWasAskedLongestAgo() {
+    void evictsLeastRecentlyUsedEntryOfLargestClient() {
         client = InetAddress.ofLiteral("10.0.0.1");
         read(WEB);
         client = InetAddress.ofLiteral("10.0.0.2");
@@ -100,21 +100,21 @@ class AgentCacheTest {
         ServerRequest second = ServerRequest.of(HealthEndpoint.SERVICE, "n1");
         for (int n = 1; n < 300; n++) {
             read(ServerRequest.of(HealthEndpoint.SERVICE, "n" + n));
-            assertThat(kept.find(first)).isNotNull();
+            assertThat(cache.find(first)).isNotNull();
         }
-        assertThat(kept.find(WEB)).isNotNull();
-        await().until(() -> kept.find(second) == null);
+        assertThat(cache.find(WEB)).isNotNull();
+        await().until(() -> cache.find(second) == null);
     }
 
     @Test
-    void anAnswerEndsWithItsToken() {
-        ServerRequest own = WEB.withToken("short");
+    void expiresEntryWithItsToken() {
+        ServerRequest withShortLivedToken = WEB.withToken("short");
         site.grant = "{\"ExpirationTime\": \"%s\"}".formatted(Instant.now().plusSeconds(2));
-        read(own);
-        await().until(() -> site.held() == 1);
-        site.away(true);
-        assertThat(read(own)).isNotNull();
-        await().until(() -> kept.find(own) == null);
-        assertThatThrownBy(() -> read(own)).hasMessage("away");
+        read(withShortLivedToken);
+        await().until(() -> site.pendingCount() == 1);
+        site.setUnreachable(true);
+        assertThat(read(withShortLivedToken)).isNotNull();
+        await().until(() -> cache.find(withShortLivedToken) == null);
+        assertThatThrownBy(() -> read(withShortLivedToken)).hasMessage("away");
     }
 }

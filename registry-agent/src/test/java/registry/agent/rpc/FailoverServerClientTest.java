@@ -21,15 +21,15 @@ class FailoverServerClientTest {
     private static final ServerRequest PASSING =
             ServerRequest.of(HealthEndpoint.SERVICE, "web", Map.of("passing", List.of("")));
 
-    private final Site own = new Site();
+    private final Site local = new Site();
     private final Site near = new Site();
     private final Site far = new Site();
     private final ServerClient any;
 
     FailoverServerClientTest() {
-        own.others.put("near", near);
-        own.others.put("far", far);
-        any = new FailoverServerClient(own).in("any");
+        local.others.put("near", near);
+        local.others.put("far", far);
+        any = new FailoverServerClient(local).in("any");
     }
 
     private ApiResponse read(ServerRequest request) throws InterruptedException {
@@ -41,18 +41,18 @@ class FailoverServerClientTest {
     }
 
     @Test
-    void theNearestWithAPassingInstanceAnswersWhenTheOwnHasNone() throws InterruptedException {
+    void failsOverToNearestDatacenterWithPassingInstance() throws InterruptedException {
         far.instances = "[far]";
         assertThat(text(read(PASSING))).isEqualTo("[far]");
         near.instances = "[near]";
         assertThat(text(read(PASSING))).isEqualTo("[near]");
-        own.instances = "[own]";
+        local.instances = "[own]";
         assertThat(text(read(PASSING))).isEqualTo("[own]");
     }
 
     /** Clients assume that an unchanged index means an unchanged response. */
     @Test
-    void anotherDatacenterMeansAnotherIndex() throws InterruptedException {
+    void changesIndexOnFailover() throws InterruptedException {
         near.instances = "[near]";
         long before = read(PASSING).index();
         near.instances = NONE;
@@ -61,39 +61,39 @@ class FailoverServerClientTest {
     }
 
     @Test
-    void aBlockedReadEndsWhenTheOwnDatacenterHasAnInstanceAgain() throws Exception {
+    void wakesBlockingQueryWhenLocalDatacenterRecovers() throws Exception {
         near.instances = "[near]";
         ServerRequest next = PASSING.waiting(read(PASSING).index(), Duration.ofMinutes(1));
-        Future<ApiResponse> blocked = HeldReads.begin(any, next);
-        await().until(() -> near.held() == 1 && own.held() == 1);
-        own.set("[own]");
+        Future<ApiResponse> blocked = HeldReads.startRead(any, next);
+        await().until(() -> near.pendingCount() == 1 && local.pendingCount() == 1);
+        local.set("[own]");
         assertThat(text(blocked.get())).isEqualTo("[own]");
-        assertThat(near.held()).isZero();
+        assertThat(near.pendingCount()).isZero();
     }
 
     @Test
-    void aBlockedReadEndsWhenTheLastInstanceIsGone() throws Exception {
-        own.instances = "[own]";
+    void wakesBlockingQueryWhenLastInstanceIsRemoved() throws Exception {
+        local.instances = "[own]";
         far.instances = "[far]";
         ServerRequest next = PASSING.waiting(read(PASSING).index(), Duration.ofMinutes(1));
-        Future<ApiResponse> blocked = HeldReads.begin(any, next);
-        await().until(() -> own.held() == 1);
-        own.set(NONE);
+        Future<ApiResponse> blocked = HeldReads.startRead(any, next);
+        await().until(() -> local.pendingCount() == 1);
+        local.set(NONE);
         assertThat(text(blocked.get())).isEqualTo("[far]");
-        assertThat(own.held()).isZero();
+        assertThat(local.pendingCount()).isZero();
     }
 
     @Test
-    void nobodyIsToldThatThereIsNoInstanceWhileADatacenterIsAway() throws InterruptedException {
+    void failsInsteadOfReturningEmptyWhenDatacenterIsUnreachable() throws InterruptedException {
         assertThat(text(read(PASSING))).isEqualTo(NONE);
-        near.away = true;
+        near.unreachable = true;
         assertThatThrownBy(() -> read(PASSING)).hasMessage("away");
         far.instances = "[far]";
         assertThat(text(read(PASSING))).isEqualTo("[far]");
     }
 
     @Test
-    void writesHaveToNameTheirDatacenter() {
+    void rejectsWritesToAnyDatacenter() {
         var write = ServerRequest.of(KvEndpoint.PUT, "a").withBody(new byte[1]);
         assertThatThrownBy(() -> any.call(write))
                 .hasMessage("dc=any is only supported for reads; specify a datacenter for writes");

@@ -13,42 +13,42 @@ import registry.rpc.ServerRequest;
 
 /** Blocking queries that wait in a fake server until the test completes them. */
 final class HeldReads {
-    private final List<CompletableFuture<ApiResponse>> held = new CopyOnWriteArrayList<>();
-    private final AtomicInteger dropped = new AtomicInteger();
+    private final List<CompletableFuture<ApiResponse>> pending = new CopyOnWriteArrayList<>();
+    private final AtomicInteger interrupted = new AtomicInteger();
 
     /** Starts a read on a new virtual thread. */
-    static FutureTask<ApiResponse> begin(ServerClient servers, ServerRequest request) {
+    static FutureTask<ApiResponse> startRead(ServerClient servers, ServerRequest request) {
         var task = new FutureTask<>(() -> servers.call(request));
         Thread.startVirtualThread(task);
         return task;
     }
 
     /** Blocks the calling server thread until the test completes the read. */
-    ApiResponse hold() throws InterruptedException {
-        var answer = new CompletableFuture<ApiResponse>();
-        held.add(answer);
+    ApiResponse awaitResponse() throws InterruptedException {
+        var future = new CompletableFuture<ApiResponse>();
+        pending.add(future);
         try {
-            return answer.get();
+            return future.get();
         } catch (InterruptedException e) {
-            dropped.incrementAndGet();
+            interrupted.incrementAndGet();
             throw e;
         } catch (ExecutionException e) {
             throw ApiException.of(e);
         } finally {
-            held.remove(answer);
+            pending.remove(future);
         }
     }
 
-    void answer(ApiResponse reply) {
-        held.forEach(answer -> answer.complete(reply));
+    void completeAll(ApiResponse reply) {
+        pending.forEach(future -> future.complete(reply));
     }
 
     int size() {
-        return held.size();
+        return pending.size();
     }
 
     /** Returns the number of reads that were interrupted. */
-    int dropped() {
-        return dropped.get();
+    int interruptedCount() {
+        return interrupted.get();
     }
 }

@@ -52,7 +52,7 @@ import registry.server.rpc.LeaderForwarder;
 @Execution(ExecutionMode.CONCURRENT)
 class RpcClientTest {
     /** The wire type of a query. {@link #STATUS} is that of a status request. */
-    private static final byte ASK = 2;
+    private static final byte QUERY = 2;
 
     private static final byte STATUS = 4;
 
@@ -100,9 +100,9 @@ class RpcClientTest {
     }
 
     /** A fake server that keeps blocking queries pending until the test completes them. */
-    private final class Holder implements ServerClient, AutoCloseable {
+    private final class FakeServer implements ServerClient, AutoCloseable {
         final String name;
-        final Transport hub = new Transport(() -> "", null);
+        final Transport serverTransport = new Transport(() -> "", null);
         final LeaderForwarder rpc;
         final String address;
         final int port;
@@ -113,20 +113,25 @@ class RpcClientTest {
         volatile Freshness freshness;
         volatile StreamingBody content;
 
-        Holder(String name) throws IOException {
+        FakeServer(String name) throws IOException {
             this(name, Freshness.CURRENT);
         }
 
-        Holder(String name, Freshness freshness) throws IOException {
+        FakeServer(String name, Freshness freshness) throws IOException {
             this.freshness = freshness;
             this.name = name;
-            InetSocketAddress at = hub.listen(new InetSocketAddress("127.0.0.1", 0));
+            InetSocketAddress at = serverTransport.listen(new InetSocketAddress("127.0.0.1", 0));
             this.port = at.getPort();
             this.address = "127.0.0.1:" + port;
             this.rpc =
                     new LeaderForwarder(
-                            this, hub, name, address, Datacenters.NONE, ServerRoutes::find);
-            hub.serve(rpc.service());
+                            this,
+                            serverTransport,
+                            name,
+                            address,
+                            Datacenters.NONE,
+                            ServerRoutes::find);
+            serverTransport.serve(rpc.service());
             opened.add(this);
             gossip.put(name, port, MembershipView.State.ALIVE);
         }
@@ -141,7 +146,7 @@ class RpcClientTest {
                 }
                 return ApiResponse.json("true".getBytes(UTF_8));
             }
-            return request.minIndex() == 0 ? reply(5) : held.hold();
+            return request.minIndex() == 0 ? reply(5) : held.awaitResponse();
         }
 
         ApiResponse reply(long index) {
@@ -169,7 +174,7 @@ class RpcClientTest {
         @Override
         public void close() {
             rpc.close();
-            hub.close();
+            serverTransport.close();
         }
     }
 
@@ -184,8 +189,8 @@ class RpcClientTest {
 
     @AfterEach
     void close() throws Exception {
-        for (AutoCloseable part : opened.reversed()) {
-            part.close();
+        for (AutoCloseable resource : opened.reversed()) {
+            resource.close();
         }
     }
 
@@ -201,104 +206,105 @@ class RpcClientTest {
         return client;
     }
 
-    private static ServerRequest held(long index) {
+    private static ServerRequest query(long index) {
         return ServerRequest.of(KvEndpoint.GET, "a").waiting(index, Duration.ofMinutes(1));
     }
 
-    private static String from(Future<ApiResponse> answer) throws Exception {
-        return new String(answer.get(10, TimeUnit.SECONDS).body(), UTF_8);
+    private static String respondingServer(Future<ApiResponse> response) throws Exception {
+        return new String(response.get(10, TimeUnit.SECONDS).body(), UTF_8);
     }
 
     @Test
-    void withoutServersItSaysSoAtOnce() {
+    void failsWhenNoServerIsKnown() {
         assertThatThrownBy(() -> client().write(CatalogEndpoint.DEREGISTER, ""))
                 .hasMessage("No known Consul servers");
     }
 
     @Test
-    void whatIsAskedWhileThisNodeJoinsWaitsForAServer() throws Exception {
+    void waitsForServerWhileJoining() throws Exception {
         gossip.joining = true;
         RpcClient client = client();
-        Future<ApiResponse> answer = HeldReads.begin(client, held(0));
-        assertThat(answer.isDone()).isFalse();
-        var s1 = new Holder("s1");
+        Future<ApiResponse> response = HeldReads.startRead(client, query(0));
+        assertThat(response.isDone()).isFalse();
+        var s1 = new FakeServer("s1");
         s1.leader = s1.address;
-        assertThat(from(answer)).isEqualTo("s1");
+        assertThat(respondingServer(response)).isEqualTo("s1");
     }
 
     @Test
-    void theLeaderIsAskedFirst() throws Exception {
-        var s1 = new Holder("s1");
-        var s2 = new Holder("s2");
+    void prefersLeader() throws Exception {
+        var s1 = new FakeServer("s1");
+        var s2 = new FakeServer("s2");
         s1.leader = s2.address;
         s2.leader = s2.address;
         RpcClient client = client();
         // The follower may be the first server to respond.
         await().until(() ->
                 client.leader().equals(s2.address) && client.peers().contains(s2.address));
-        Future<ApiResponse> answer = HeldReads.begin(client, held(0));
-        assertThat(from(answer)).isEqualTo("s2");
+        Future<ApiResponse> response = HeldReads.startRead(client, query(0));
+        assertThat(respondingServer(response)).isEqualTo("s2");
         assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
     }
 
     @Test
-    void aHeldQuestionMovesWhenItsServerDies() throws Exception {
-        var s1 = new Holder("s1");
-        var s2 = new Holder("s2");
+    void retriesBlockingQueryWhenServerDies() throws Exception {
+        var s1 = new FakeServer("s1");
+        var s2 = new FakeServer("s2");
         s1.leader = s1.address;
         s2.leader = s1.address;
         RpcClient client = client();
         await().until(() -> client.leader().equals(s1.address));
-        Future<ApiResponse> answer = HeldReads.begin(client, held(5));
+        Future<ApiResponse> response = HeldReads.startRead(client, query(5));
         await().until(() -> s1.held.size() == 1);
         s2.leader = s2.address;
         long killed = System.nanoTime();
         s1.close();
         await().pollInterval(Duration.ofMillis(5)).until(() -> s2.held.size() == 1);
         assertThat(Duration.ofNanos(System.nanoTime() - killed)).isLessThan(Duration.ofSeconds(5));
-        s2.held.answer(s2.reply(6));
-        assertThat(from(answer)).isEqualTo("s2");
+        s2.held.completeAll(s2.reply(6));
+        assertThat(respondingServer(response)).isEqualTo("s2");
     }
 
     @Test
     void movesStaleReadsFromLaggingServerToCurrentServer() throws Exception {
-        var s1 = new Holder("s1");
+        var s1 = new FakeServer("s1");
         s1.leader = s1.address;
         RpcClient client = client();
         await().until(() -> client.peers().contains(s1.address));
-        Future<ApiResponse> blocked = HeldReads.begin(client, held(5).with(Consistency.STALE));
+        Future<ApiResponse> blocked = HeldReads.startRead(client, query(5).with(Consistency.STALE));
         await().until(() -> s1.held.size() == 1);
-        var s2 = new Holder("s2");
+        var s2 = new FakeServer("s2");
         s2.leader = s2.address;
 
         s1.freshness = Freshness.LAGGING;
 
         await().atMost(Duration.ofSeconds(30)).until(() -> s2.held.size() == 1);
-        s2.held.answer(s2.reply(6));
-        assertThat(from(blocked)).isEqualTo("s2");
-        assertThat(from(HeldReads.begin(client, held(0).with(Consistency.STALE)))).isEqualTo("s2");
+        s2.held.completeAll(s2.reply(6));
+        assertThat(respondingServer(blocked)).isEqualTo("s2");
+        assertThat(respondingServer(HeldReads.startRead(client, query(0).with(Consistency.STALE))))
+                .isEqualTo("s2");
     }
 
     @Test
     void keepsStaleReadsOnLaggingServerWhenNoServerIsCurrent() throws Exception {
-        var s1 = new Holder("s1", Freshness.LAGGING);
+        var s1 = new FakeServer("s1", Freshness.LAGGING);
         RpcClient client = client();
         await().until(() -> client.peers().contains(s1.address));
-        Future<ApiResponse> blocked = HeldReads.begin(client, held(5).with(Consistency.STALE));
+        Future<ApiResponse> blocked = HeldReads.startRead(client, query(5).with(Consistency.STALE));
         await().until(() -> s1.held.size() == 1);
-        var s2 = new Holder("s2", Freshness.LAGGING);
+        var s2 = new FakeServer("s2", Freshness.LAGGING);
         s2.leader = s2.address;
         await().until(() -> client.leader().equals(s2.address));
 
-        s1.held.answer(s1.reply(6));
+        s1.held.completeAll(s1.reply(6));
 
-        assertThat(from(blocked)).isEqualTo("s1");
+        assertThat(respondingServer(blocked)).isEqualTo("s1");
     }
 
     /** The response exceeds the maximum frame size of 32 MB. */
     @Test
-    void largeAnswersComeInPieces() throws Exception {
-        var s1 = new Holder("s1");
+    void streamsLargeResponsesInChunks() throws Exception {
+        var s1 = new FakeServer("s1");
         s1.leader = s1.address;
         RpcClient client = client();
         await().until(() -> client.leader().equals(s1.address));
@@ -322,39 +328,39 @@ class RpcClientTest {
                     out.write(block);
                     throw new IOException("its state is too old");
                 };
-        StreamingBody cut = streamed(client);
-        assertThatThrownBy(() -> cut.writeTo(OutputStream.nullOutputStream()))
+        StreamingBody failing = streamed(client);
+        assertThatThrownBy(() -> failing.writeTo(OutputStream.nullOutputStream()))
                 .hasMessageContaining("its state is too old");
     }
 
     private static StreamingBody streamed(RpcClient client) throws InterruptedException {
-        return client.call(held(0).streamed(true)).content();
+        return client.call(query(0).streamed(true)).content();
     }
 
     @Test
-    void whatIsDroppedIsDroppedAtTheServer() throws Exception {
-        var s1 = new Holder("s1");
+    void propagatesCancellationToServer() throws Exception {
+        var s1 = new FakeServer("s1");
         s1.leader = s1.address;
         RpcClient client = client();
         await().until(() -> client.leader().equals(s1.address));
-        Future<ApiResponse> answer = HeldReads.begin(client, held(5));
+        Future<ApiResponse> response = HeldReads.startRead(client, query(5));
         await().until(() -> s1.held.size() == 1);
-        answer.cancel(true);
-        await().until(() -> s1.held.dropped() == 1);
+        response.cancel(true);
+        await().until(() -> s1.held.interruptedCount() == 1);
     }
 
     @Test
-    void aFalseSuspicionCostsNothing() throws Exception {
-        var s1 = new Holder("s1");
+    void keepsUsingServerThatGossipReportsFailed() throws Exception {
+        var s1 = new FakeServer("s1");
         s1.leader = s1.address;
         RpcClient client = client();
         await().until(() -> client.leader().equals(s1.address));
-        Future<ApiResponse> answer = HeldReads.begin(client, held(5));
+        Future<ApiResponse> response = HeldReads.startRead(client, query(5));
         await().until(() -> s1.held.size() == 1);
         gossip.put("s1", s1.port, MembershipView.State.FAILED);
         assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
-        s1.held.answer(s1.reply(6));
-        assertThat(from(answer)).isEqualTo("s1");
+        s1.held.completeAll(s1.reply(6));
+        assertThat(respondingServer(response)).isEqualTo("s1");
     }
 
     /**
@@ -362,9 +368,9 @@ class RpcClientTest {
      * a duplicate.
      */
     @Test
-    void aWriteWhoseServerDiesIsSentAgainUnderTheSameId() throws Exception {
-        var s1 = new Holder("s1");
-        var s2 = new Holder("s2");
+    void retriesWriteWithSameIdWhenServerDies() throws Exception {
+        var s1 = new FakeServer("s1");
+        var s2 = new FakeServer("s2");
         s1.leader = s1.address;
         s2.leader = s1.address;
         s1.dies = true;
@@ -405,34 +411,35 @@ class RpcClientTest {
     }
 
     @Test
-    void aServerThatIsSilentIsLeftWithAllItWasAsked() throws Exception {
-        var s2 = new Holder("s2");
+    void movesPendingRequestsFromUnresponsiveServer() throws Exception {
+        var s2 = new FakeServer("s2");
         s2.leader = frozen("s1");
         RpcClient client = client();
         await().until(() -> client.leader().equals(s2.leader));
-        Future<ApiResponse> answer = HeldReads.begin(client, held(5));
-        long asked = System.nanoTime();
+        Future<ApiResponse> response = HeldReads.startRead(client, query(5));
+        long startNanos = System.nanoTime();
         s2.leader = s2.address;
         assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
-        assertThat(Duration.ofNanos(System.nanoTime() - asked)).isLessThan(Duration.ofSeconds(8));
+        assertThat(Duration.ofNanos(System.nanoTime() - startNanos))
+                .isLessThan(Duration.ofSeconds(8));
         await().atMost(Duration.ofSeconds(8)).until(() -> s2.held.size() == 1);
-        s2.held.answer(s2.reply(6));
-        assertThat(from(answer)).isEqualTo("s2");
+        s2.held.completeAll(s2.reply(6));
+        assertThat(respondingServer(response)).isEqualTo("s2");
     }
 
     /** Retries would only add load to servers that are already too busy to respond. */
     @Test
-    void whenNoServerAnswersNothingIsAskedAgain() throws Exception {
+    void doesNotResendRequestsWhenNoServerResponds() throws Exception {
         var arrived = new ConcurrentLinkedQueue<Byte>();
         for (String name : List.of("s1", "s2")) {
             frozen(name, request -> arrived.add(request.type()));
         }
         RpcClient client = client();
         await().until(() -> Collections.frequency(arrived, STATUS) >= 2);
-        HeldReads.begin(client, held(5));
+        HeldReads.startRead(client, query(5));
         await().atMost(Duration.ofSeconds(20))
                 .until(() -> Collections.frequency(arrived, STATUS) >= 8);
-        assertThat(Collections.frequency(arrived, ASK))
+        assertThat(Collections.frequency(arrived, QUERY))
                 .as("query is sent at most once per server")
                 .isLessThanOrEqualTo(2);
     }

@@ -18,40 +18,40 @@ final class Site implements ServerClient {
     String instances = "[]";
     String grant = "{}";
     long index = 7;
-    boolean away;
+    boolean unreachable;
 
-    int held;
+    int pendingCount;
 
-    synchronized void set(String now) {
-        instances = now;
+    synchronized void set(String newInstances) {
+        instances = newInstances;
         index++;
         notifyAll();
     }
 
-    synchronized void away(boolean now) {
-        away = now;
+    synchronized void setUnreachable(boolean value) {
+        unreachable = value;
         notifyAll();
     }
 
-    synchronized int held() {
-        return held;
+    synchronized int pendingCount() {
+        return pendingCount;
     }
 
     @Override
     public synchronized ApiResponse call(ServerRequest request) throws InterruptedException {
-        held++;
+        pendingCount++;
         try {
-            while (!away && request.minIndex() >= index) {
+            while (!unreachable && request.minIndex() >= index) {
                 wait();
             }
-            if (away) {
+            if (unreachable) {
                 throw new ApiException(ApiException.Kind.UNREACHABLE, "away");
             }
         } finally {
-            held--;
+            pendingCount--;
         }
-        String answer = request.route() == AclEndpoint.GRANT ? grant : instances;
-        return ApiResponse.json(answer.getBytes(UTF_8))
+        String body = request.route() == AclEndpoint.GRANT ? grant : instances;
+        return ApiResponse.json(body.getBytes(UTF_8))
                 .with(new ApiResponse.QueryMeta(true, index, true, 0));
     }
 

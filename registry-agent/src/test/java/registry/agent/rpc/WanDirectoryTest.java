@@ -48,15 +48,15 @@ class WanDirectoryTest {
 
     private final List<AutoCloseable> opened = new ArrayList<>();
 
-    private <T extends AutoCloseable> T own(T part) {
-        opened.add(part);
-        return part;
+    private <T extends AutoCloseable> T closeLater(T resource) {
+        opened.add(resource);
+        return resource;
     }
 
     @AfterEach
     void close() throws Exception {
-        for (AutoCloseable part : opened.reversed()) {
-            part.close();
+        for (AutoCloseable resource : opened.reversed()) {
+            resource.close();
         }
     }
 
@@ -75,7 +75,7 @@ class WanDirectoryTest {
          * @param port the port, or 0 for any free port
          * @param legacy whether to simulate an older version without WAN support
          */
-        Site(String datacenter, int port, Datacenters others, boolean early) throws IOException {
+        Site(String datacenter, int port, Datacenters others, boolean legacy) throws IOException {
             this.datacenter = datacenter;
             at = transport.listen(new InetSocketAddress("127.0.0.1", port));
             rpc =
@@ -87,10 +87,10 @@ class WanDirectoryTest {
                             others,
                             ServerRoutes::find);
             transport.serve(rpc.service());
-            if (!early) {
+            if (!legacy) {
                 transport.serve(rpc.farService(datacenter, this::self));
             }
-            own(this);
+            closeLater(this);
         }
 
         private String datacenter() {
@@ -109,7 +109,7 @@ class WanDirectoryTest {
                 return ApiResponse.json("true".getBytes(UTF_8));
             }
             return request.minIndex() > 0
-                    ? held.hold()
+                    ? held.awaitResponse()
                     : ApiResponse.json(datacenter.getBytes(UTF_8)).withIndex(5);
         }
 
@@ -130,7 +130,7 @@ class WanDirectoryTest {
         }
     }
 
-    private WanDirectory listed(Site... sites) throws ConfigException {
+    private WanDirectory directoryOf(Site... sites) throws ConfigException {
         StringBuilder servers = new StringBuilder();
         for (Site site : sites) {
             servers.append(servers.isEmpty() ? "" : ",")
@@ -139,10 +139,11 @@ class WanDirectoryTest {
                     .append('"');
         }
         String settings = "\"retry_interval_wan\": \"1s\", \"retry_join_wan\": [%s]";
-        var listed =
-                own(new WanDirectory(config(settings.formatted(servers)), null, Keyring.off()));
-        listed.start();
-        return listed;
+        var directory =
+                closeLater(
+                        new WanDirectory(config(settings.formatted(servers)), null, Keyring.off()));
+        directory.start();
+        return directory;
     }
 
     private static AgentConfig config(String settings) throws ConfigException {
@@ -153,7 +154,7 @@ class WanDirectoryTest {
 
     /** Returns the RPC client of a client agent whose only server is {@code site}. */
     private RpcClient clientOf(Site site) {
-        Transport transport = own(new Transport(() -> site.datacenter(), null));
+        Transport transport = closeLater(new Transport(() -> site.datacenter(), null));
         var none = new TreeMap<String, String>();
         MembershipView members =
                 new MembershipView() {
@@ -178,7 +179,7 @@ class WanDirectoryTest {
                     @Override
                     public void publish(SortedMap<String, String> facts) {}
                 };
-        RpcClient client = own(new RpcClient(members, transport, "c1"));
+        RpcClient client = closeLater(new RpcClient(members, transport, "c1"));
         await().until(() -> !client.leader().isEmpty());
         return client;
     }
@@ -188,20 +189,20 @@ class WanDirectoryTest {
     }
 
     @Test
-    void aClientAgentReadsAndWritesThroughItsServer() throws Exception {
-        var there = new Site("dc2", 0, Datacenters.NONE, false);
-        WanDirectory datacenters = listed(there);
-        var here = new Site("dc1", 0, datacenters, false);
-        RpcClient client = clientOf(here);
+    void forwardsClientRequestsToRemoteDatacenter() throws Exception {
+        var remote = new Site("dc2", 0, Datacenters.NONE, false);
+        WanDirectory datacenters = directoryOf(remote);
+        var local = new Site("dc1", 0, datacenters, false);
+        RpcClient client = clientOf(local);
         await().untilAsserted(() -> assertThat(client.datacenters()).containsExactly("dc2"));
 
         assertThat(read(client.in("dc2"))).isEqualTo("dc2");
         assertThat(read(client)).isEqualTo("dc1");
         assertThat(client.in("dc2").write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
-        assertThat(here.writes).isEmpty();
+        assertThat(local.writes).isEmpty();
         // The write keeps the client's request ID, so it is deduplicated regardless of which
         // server forwards it.
-        assertThat(there.writes).singleElement().extracting(RequestId::number).isEqualTo(1L);
+        assertThat(remote.writes).singleElement().extracting(RequestId::number).isEqualTo(1L);
         assertThatThrownBy(() -> read(client.in("dc3"))).hasMessage("No path to datacenter");
 
         await().until(() -> !datacenters.members().isEmpty());
@@ -211,37 +212,37 @@ class WanDirectoryTest {
     }
 
     @Test
-    void aBlockedReadIsDroppedOnTheOtherSide() throws Exception {
-        var there = new Site("dc2", 0, Datacenters.NONE, false);
-        var here = new Site("dc1", 0, listed(there), false);
-        RpcClient client = clientOf(here);
+    void propagatesCancellationToRemoteDatacenter() throws Exception {
+        var remote = new Site("dc2", 0, Datacenters.NONE, false);
+        var local = new Site("dc1", 0, directoryOf(remote), false);
+        RpcClient client = clientOf(local);
         await().until(() -> client.datacenters().contains("dc2"));
         ServerRequest blocked = READ.waiting(5, Duration.ofMinutes(1));
-        Future<ApiResponse> pending = HeldReads.begin(client.in("dc2"), blocked);
-        await().until(() -> there.held.size() == 1);
+        Future<ApiResponse> pending = HeldReads.startRead(client.in("dc2"), blocked);
+        await().until(() -> remote.held.size() == 1);
         pending.cancel(true);
-        await().until(() -> there.held.dropped() == 1);
+        await().until(() -> remote.held.interruptedCount() == 1);
     }
 
     /** An older server would treat the request as one for its own datacenter. */
     @Test
-    void serversOfEarlierVersionsAreNotAsked() throws Exception {
-        var there = new Site("dc2", 0, Datacenters.NONE, true);
+    void ignoresServersWithoutWanSupport() throws Exception {
+        var remote = new Site("dc2", 0, Datacenters.NONE, true);
         var newer = new Site("dc3", 0, Datacenters.NONE, false);
-        WanDirectory datacenters = listed(there, newer);
+        WanDirectory datacenters = directoryOf(remote, newer);
         await().until(() -> datacenters.names().equals(List.of("dc3")));
         assertThatThrownBy(() -> datacenters.in("dc2"))
                 .hasMessageStartingWith("No path to datacenter");
     }
 
     @Test
-    void whileADatacenterIsAwayCallsFailAtOnceAfterTheFirst() throws Exception {
-        var there = new Site("dc2", 0, Datacenters.NONE, false);
-        WanDirectory datacenters = listed(there);
+    void failsFastOnceDatacenterIsUnreachable() throws Exception {
+        var remote = new Site("dc2", 0, Datacenters.NONE, false);
+        WanDirectory datacenters = directoryOf(remote);
         await().until(() -> !datacenters.members().isEmpty());
         ServerClient servers = datacenters.in("dc2");
         assertThat(read(servers)).isEqualTo("dc2");
-        there.close();
+        remote.close();
 
         assertThatThrownBy(() -> read(servers))
                 .hasMessageStartingWith("Remote DC has no server currently reachable: dc2");
@@ -252,22 +253,22 @@ class WanDirectoryTest {
         assertThat(datacenters.names()).containsExactly("dc2");
         assertThat(datacenters.members().getFirst().status()).isEqualTo(Member.FAILED);
 
-        new Site("dc2", there.at.getPort(), Datacenters.NONE, false);
+        new Site("dc2", remote.at.getPort(), Datacenters.NONE, false);
         await().ignoreExceptions().until(() -> read(servers).equals("dc2"));
     }
 
     /** The undiscovered datacenter may have instances that the others lack. */
     @Test
-    void aDatacenterThatHasNotAnsweredSinceTheStartIsMissing() throws Exception {
-        var away = new Site("dc2", 0, Datacenters.NONE, false);
-        away.close();
-        WanDirectory datacenters = listed(away);
+    void reportsUndiscoveredDatacenterAsMissing() throws Exception {
+        var offline = new Site("dc2", 0, Datacenters.NONE, false);
+        offline.close();
+        WanDirectory datacenters = directoryOf(offline);
         RpcClient client = clientOf(new Site("dc1", 0, datacenters, false));
         ServerRequest web = ServerRequest.of(HealthEndpoint.SERVICE, "web");
         assertThatThrownBy(() -> new FailoverServerClient(client).in("any").call(web))
                 .hasMessageContaining("have not responded yet");
 
-        new Site("dc2", away.at.getPort(), Datacenters.NONE, false);
+        new Site("dc2", offline.at.getPort(), Datacenters.NONE, false);
         await().until(() -> datacenters.missing() == null);
         assertThat(new FailoverServerClient(client).in("any").call(web).found()).isTrue();
     }
@@ -277,12 +278,12 @@ class WanDirectoryTest {
      * corrected.
      */
     @Test
-    void aServerMayReturnAsOneOfAnotherDatacenter() throws Exception {
-        var there = new Site("dc1", 0, Datacenters.NONE, false);
-        WanDirectory datacenters = listed(there);
+    void rediscoversServerThatChangesDatacenter() throws Exception {
+        var remote = new Site("dc1", 0, Datacenters.NONE, false);
+        WanDirectory datacenters = directoryOf(remote);
         for (String name : List.of("dc2", "dc3")) {
-            there.close();
-            there = new Site(name, there.at.getPort(), Datacenters.NONE, false);
+            remote.close();
+            remote = new Site(name, remote.at.getPort(), Datacenters.NONE, false);
             await().until(() -> datacenters.names().equals(List.of(name)));
             assertThat(read(datacenters.in(name))).isEqualTo(name);
         }

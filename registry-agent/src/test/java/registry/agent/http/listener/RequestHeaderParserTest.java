@@ -27,7 +27,7 @@ class RequestHeaderParserTest {
 
     /** A header cache would take 100 KB for each of thousands of persistent connections. */
     @Test
-    void noHeaderFieldIsKeptForTheNextRequest() throws Exception {
+    void doesNotCacheHeaderFields() throws Exception {
         var parser = new RequestHeaderParser(handler, 8_192, HttpCompliance.RFC9110, "");
         for (int i = 0; i < 3; i++) {
             parser.parseNext(ByteBuffer.wrap(REQUEST));
@@ -39,12 +39,12 @@ class RequestHeaderParserTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"a:b\r\n", "Cookie: a=b\r\n", "a: \r\n", "a:\n", " ", ":"})
-    void headsOfAnyLengthTakeTheTimeTheyNeed(String part) {
+    void parsesHeadersInLinearTime(String part) {
         CpuTime.assertGrowsWithInput(
                 30_000,
                 times -> {
-                    String head = "GET / HTTP/1.1\r\nHost: a\r\nb: " + part.repeat(times);
-                    var bytes = ByteBuffer.wrap(head.getBytes(StandardCharsets.US_ASCII));
+                    String headers = "GET / HTTP/1.1\r\nHost: a\r\nb: " + part.repeat(times);
+                    var bytes = ByteBuffer.wrap(headers.getBytes(StandardCharsets.US_ASCII));
                     return () -> {
                         var parser =
                                 new RequestHeaderParser(

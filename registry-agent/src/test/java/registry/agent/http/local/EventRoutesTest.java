@@ -18,16 +18,16 @@ import registry.api.json.Json;
 class EventRoutesTest {
     private static final String ID = "b54fe110-7af5-cafc-d1fb-afc8ba432b1c";
 
-    private static boolean isMeant(
-            String id, String name, String node, String service, String tag, String ownService) {
-        byte[] own =
+    private static boolean matches(
+            String id, String name, String node, String service, String tag, String localService) {
+        byte[] serviceJson =
                 "{\"Service\":\"%s\",\"Tags\":[\"rails\",\"v1\"]}"
-                        .formatted(ownService)
+                        .formatted(localService)
                         .getBytes(StandardCharsets.UTF_8);
         return EventRoutes.isMeant(
                 new UserEvent(id, name, null, node, service, tag, 1, 7),
                 "node-1",
-                List.of(Json.read(own, AgentService.class)));
+                List.of(Json.read(serviceJson, AgentService.class)));
     }
 
     @ParameterizedTest
@@ -46,8 +46,9 @@ class EventRoutesTest {
                 "(?=node).* | ~~ | ~~ | false",
                 "~~ | web++ | ~~ | false",
             })
-    void filtersDecide(String node, String service, String tag, boolean meant) {
-        assertThat(isMeant(ID, "deploy", node, service, tag, "web")).isEqualTo(meant);
+    void appliesNodeServiceAndTagFilters(
+            String node, String service, String tag, boolean expected) {
+        assertThat(matches(ID, "deploy", node, service, tag, "web")).isEqualTo(expected);
     }
 
     /**
@@ -55,18 +56,18 @@ class EventRoutesTest {
      * indefinitely.
      */
     @Test
-    void costlyFiltersOfOtherMembersAreNotMeant() {
+    void ignoresEventsWithExpensiveFilters() {
         String name = "payments-production-frontend-eu-west".repeat(100);
 
-        assertThat(isMeant(ID, "x", "", "([a-z-]+)+\\1!", "", name)).isFalse();
-        assertThat(isMeant(ID, "x", "", "((p?){20}){20}!", "", name)).isFalse();
-        assertThat(isMeant(ID, "x", "", "p|" + "x".repeat(600), "", name)).isFalse();
+        assertThat(matches(ID, "x", "", "([a-z-]+)+\\1!", "", name)).isFalse();
+        assertThat(matches(ID, "x", "", "((p?){20}){20}!", "", name)).isFalse();
+        assertThat(matches(ID, "x", "", "p|" + "x".repeat(600), "", name)).isFalse();
     }
 
     /** A stored malformed event would break every later list request. */
     @Test
-    void brokenEventsAreNotMeant() {
-        assertThat(isMeant("e1", "x", "", "", "", "web")).isFalse();
-        assertThat(isMeant(ID, "x".repeat(600), "", "", "", "web")).isFalse();
+    void ignoresMalformedEvents() {
+        assertThat(matches("e1", "x", "", "", "", "web")).isFalse();
+        assertThat(matches(ID, "x".repeat(600), "", "", "", "web")).isFalse();
     }
 }

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 
 class LogStreamBufferTest {
     @Test
-    void whatIsKeptIsBounded() throws InterruptedException {
+    void dropsAndCountsLinesWhenFull() throws InterruptedException {
         var lines = new LogStreamBuffer(true);
         lines.add("first\n");
         for (int n = 0; n < 600; n++) {
