@@ -14,7 +14,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
 
-/** The agent's own services and checks. Expected texts are those captured of Consul 1.9.8. */
+/** Tests the {@code /v1/agent} endpoints. The expected messages were recorded from Consul 1.9.8. */
 class AgentRoutesTest {
     @AutoClose private TestApi api;
 
@@ -102,7 +102,7 @@ class AgentRoutesTest {
         assertThat(self.at("/Config/NodeName").textValue()).isEqualTo("n1");
         assertThat(self.at("/Config/NodeID").textValue()).hasSize(36);
         assertThat(self.at("/Member/Name").textValue()).isEqualTo("n1");
-        // What Nomad, Terraform and the test tools of the Go client read.
+        // Nomad, Terraform and the Go client's test utilities read these fields.
         JsonNode debug = self.get("DebugConfig");
         assertThat(debug.get("SerfAdvertiseAddrLAN").textValue()).isEqualTo("tcp://127.0.0.1:8301");
         assertThat(debug.get("DNSAddrs"))

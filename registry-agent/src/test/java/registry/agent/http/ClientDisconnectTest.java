@@ -24,8 +24,8 @@ import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Parked polls: who hangs up is forgotten, who stays gets every answer, and connections go on as if
- * nothing had been.
+ * Tests that a blocking query is canceled when its client disconnects, without affecting other
+ * clients or later requests on the same connection.
  */
 @Execution(ExecutionMode.CONCURRENT)
 @ParameterizedClass(name = "server: {0}")
@@ -63,7 +63,7 @@ class ClientDisconnectTest {
         }
     }
 
-    /** A read with a filter may wait for its turn, see {@link registry.server.rpc}. */
+    /** A filtered read can wait to be scheduled even without an index. */
     @Test
     void whoHasGoneTakesNoTurnOfThoseThatWait() throws IOException {
         api.servers.busy = true;
@@ -125,7 +125,7 @@ class ClientDisconnectTest {
                             + body;
             wire.send(head("GET", PARK + "7") + next.substring(0, 10));
             awaitHeld(1);
-            // Byte by byte, so that the watch sees many of them.
+            // Send one byte at a time, so that the disconnect watch performs many reads.
             for (int at = 10; at < 60; at++) {
                 wire.send(next.substring(at, at + 1));
             }
@@ -198,10 +198,7 @@ class ClientDisconnectTest {
         }
     }
 
-    /**
-     * Clients that poll, and now and then drop their connection, while changes come as fast as they
-     * can.
-     */
+    /** Runs clients that poll and randomly disconnect while the index changes continuously. */
     @Test
     void randomClosesAgainstWakesLoseAndMixNothing() throws Exception {
         long seed = Long.getLong("registry.seed", 1);
@@ -226,7 +223,7 @@ class ClientDisconnectTest {
                 one.get();
             }
         }
-        System.out.println(answers + " answers, " + kills + " kills");
+        System.out.println(answers + " responses, " + kills + " disconnects");
         assertThat(wrong).isEmpty();
         awaitHeld(0);
     }

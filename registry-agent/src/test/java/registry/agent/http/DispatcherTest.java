@@ -14,10 +14,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.ApiException;
-import registry.common.net.PercentEncoding;
 import registry.api.json.Json;
+import registry.common.net.PercentEncoding;
 
-/** What holds for every request. Expected answers are those captured of Consul 1.9.8. */
+/**
+ * Tests the middleware behavior that applies to every request. The expected responses were recorded
+ * from Consul 1.9.8.
+ */
 class DispatcherTest {
     @AutoClose private TestApi api;
 
@@ -31,7 +34,7 @@ class DispatcherTest {
                         """);
     }
 
-    /** Clients follow a redirect without the body, or remove another key. */
+    /** After a redirect, a client would write without the body or delete a different key. */
     @Test
     void writesOfUncleanKeysAreRefused() throws IOException {
         for (String method : List.of("PUT", "DELETE")) {
@@ -105,7 +108,7 @@ class DispatcherTest {
                 .containsExactly(1);
     }
 
-    /** The web page shows what other clients have written, whatever its name is. */
+    /** The web UI needs this to show any key that another client has written. */
     @Test
     void aPathIsTakenAsItIsWhenTheClientAsksForThat() throws IOException {
         for (String key : List.of("a/..//b", "line\nbreak", "\u202ex")) {
@@ -118,7 +121,10 @@ class DispatcherTest {
         }
     }
 
-    /** Go's clients send an address as it was given to them: {@code CONSUL_HTTP_ADDR=:8500}. */
+    /**
+     * Go clients send the configured address unchanged, for example with {@code
+     * CONSUL_HTTP_ADDR=:8500}.
+     */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
@@ -220,7 +226,10 @@ class DispatcherTest {
         return text.replace('\'', '"').getBytes(StandardCharsets.UTF_8);
     }
 
-    /** Seen under a limit of threads: the client of each such request waited for ever. */
+    /**
+     * Regression test: when the process reached its thread limit, clients never received a
+     * response.
+     */
     @Test
     void errorsOfTheProcessAreAnswered() throws IOException {
         api.servers.content =

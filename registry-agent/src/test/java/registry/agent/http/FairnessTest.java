@@ -40,8 +40,10 @@ class FairnessTest {
     }
 
     /**
-     * @param onSelector called for each read on the thread that parsed it
-     * @param onVirtualThread if not null, handles the read afterward
+     * Starts the API with hooks that receive the client address of each read.
+     *
+     * @param onSelector called on the thread that parsed the request
+     * @param onVirtualThread if not null, called afterward on the request's virtual thread
      */
     private void start(Consumer<String> onSelector, Consumer<String> onVirtualThread)
             throws IOException {

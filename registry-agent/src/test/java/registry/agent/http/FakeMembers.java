@@ -14,7 +14,7 @@ import registry.agent.gossip.UserEvents;
 import registry.api.ApiException;
 import registry.api.Member;
 
-/** A cluster of one server. */
+/** A fake membership for a cluster of one server. */
 final class FakeMembers implements Membership {
     private static final Member ONE =
             new Member(
@@ -41,7 +41,7 @@ final class FakeMembers implements Membership {
                     5,
                     4);
 
-    /** What rounds of keyrings end with. */
+    /** The report that every keyring operation returns. */
     volatile KeyringReport keyrings =
             new KeyringReport(
                     1,
@@ -49,7 +49,7 @@ final class FakeMembers implements Membership {
                     new TreeMap<>(),
                     new TreeMap<>(Map.of("n1", "Keyring is empty (encryption not enabled)")));
 
-    /** What was asked of keyrings. */
+    /** The keyring operations that were requested. */
     final List<String> rounds = new CopyOnWriteArrayList<>();
 
     private final UserEvents events = new UserEvents();

@@ -19,13 +19,13 @@ import registry.rpc.StreamingBody;
 import registry.server.acl.AclEndpoint;
 
 /**
- * Servers with one index for all they know: every write moves it and wakes all that is held. Keys
- * are stored as in a map.
+ * Fake servers with an in-memory KV map and one global index. Every write increments the index and
+ * wakes all blocking queries.
  */
 final class FakeServers implements ServerClient {
     final AtomicLong index = new AtomicLong(7);
 
-    /** The blocked queries: their threads, and the index that each client knows. */
+    /** The index that each pending blocking query waits on, by thread. */
     final Map<Thread, Long> held = new ConcurrentHashMap<>();
 
     final List<ServerRequest> asked = new CopyOnWriteArrayList<>();
@@ -37,10 +37,10 @@ final class FakeServers implements ServerClient {
     volatile boolean recording = true;
     volatile boolean hasAccessControl = true;
 
-    /** Whether also reads that do not block have to wait. */
+    /** Whether non-blocking reads must also wait. */
     volatile boolean busy;
 
-    /** Moves the index and wakes all that is held. */
+    /** Increments the index and wakes all blocking queries. */
     synchronized void change() {
         long now = index.incrementAndGet();
         held.values().removeIf(known -> known < now);

@@ -8,9 +8,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/**
- * Requests as the Go client of today writes them, which sends members that Consul 1.9.8 refuses.
- */
+/** Tests requests from the current Go client, which sends fields that Consul 1.9.8 rejects. */
 class GoClientTest {
     @Test
     void everyBodyIsTaken() throws IOException {
@@ -30,7 +28,7 @@ class GoClientTest {
         }
     }
 
-    /** What is asked for and can't be had is refused by its name, and never dropped in silence. */
+    /** An unsupported field must be rejected by name instead of being silently ignored. */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
@@ -63,7 +61,10 @@ class GoClientTest {
         }
     }
 
-    /** Proxies that others have started come back as they were sent, to the agent too. */
+    /**
+     * The settings of an externally managed proxy are stored unchanged in the agent and in the
+     * catalog.
+     */
     @Test
     void settingsOfAMeshAreKept() throws IOException {
         String proxy = "{\"DestinationServiceName\":\"web\",\"LocalServicePort\":80}";
@@ -81,7 +82,7 @@ class GoClientTest {
         }
     }
 
-    /** An application whose check is not configured registers a service without one. */
+    /** Applications without a configured check send an empty one. */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',

@@ -53,7 +53,7 @@ class HostExemptionTest {
                                             ROOT,
                                             "Origin: http://other.example")
                                     .text())
-                    .contains("another site");
+                    .contains("Cross-site");
 
             for (String credentials :
                     List.of(

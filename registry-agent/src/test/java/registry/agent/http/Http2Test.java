@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 
-/** The API over HTTP/2, asked by the JDK's client: many requests on one connection. */
+/** Tests the API over HTTP/2 with the JDK client, which multiplexes requests on one connection. */
 class Http2Test {
     private static final String PARK = "/v1/catalog/nodes?wait=300s&index=7";
 
@@ -81,7 +81,7 @@ class Http2Test {
         await().atMost(60, SECONDS).until(() -> api.servers.held.size() == count);
     }
 
-    /** More than Jetty allows by default, of streams as well as of cancellations. */
+    /** Exceeds Jetty's default limits for both concurrent streams and cancellations. */
     @Test
     void aClientThatCancelsManyQueriesKeepsTheOthers() throws Exception {
         start("");

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** By which names an agent may be asked, and by whom. */
+/** Tests which {@code Host} values are accepted from which kinds of client. */
 class HttpAccessRulesTest {
     private static final String BROWSER = "Mozilla/5.0 (X11; Linux x86_64) Chrome/156.0.0.0";
     private static final InetAddress HERE = InetAddress.getLoopbackAddress();
@@ -81,18 +81,16 @@ class HttpAccessRulesTest {
         assertThat(reads(host, null, "curl/8.5.0")).isTrue();
     }
 
-    /** Firefox lets pages change the name of the browser. */
+    /** The User-Agent header is not enough, because Firefox lets a page override it. */
     @Test
     void browsersAreKnownByWhatAPageCannotLeaveOut() {
         var page = new HashMap<>(Map.of("Host", "rebound.example", "Accept-Language", ""));
         assertThat(guards.hostError(ELSEWHERE, page::get)).isNotNull();
         page.put("Sec-Fetch-Mode", "cors");
-        assertThat(guards.hostError(ELSEWHERE, page::get)).as("fetch of Node").isNull();
+        assertThat(guards.hostError(ELSEWHERE, page::get)).as("fetch() in Node.js").isNull();
     }
 
-    /**
-     * Sidecars pass requests on from a loopback address, and Docker Desktop does for containers.
-     */
+    /** Sidecars and Docker Desktop proxy requests from a loopback address. */
     @ParameterizedTest
     @ValueSource(
             strings = {

@@ -31,7 +31,7 @@ import registry.common.tls.ClientTls;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 
-/** The API over TLS, as our own clients and others see it. */
+/** Tests the API over TLS, with {@link RegistryClient} and with raw sockets. */
 class HttpsTest {
     private static final String PARK = "/v1/catalog/nodes?wait=300s&index=7";
     private static final ClientTls.Options OPTIONS =
@@ -55,7 +55,9 @@ class HttpsTest {
     }
 
     /**
-     * @param server whose certificate it shows; empty for none
+     * Starts the API with HTTPS.
+     *
+     * @param server the name of the server certificate, or empty for none
      */
     private void start(String server, String more) throws IOException {
         String own =
@@ -71,8 +73,10 @@ class HttpsTest {
     }
 
     /**
-     * @param ca empty for the runtime's
-     * @param client whose certificate is shown; empty for none
+     * Returns client TLS settings.
+     *
+     * @param ca the name of the CA certificate, or empty for the JVM's trust store
+     * @param client the name of the client certificate, or empty for none
      */
     private static ClientTls tls(String ca, String client, String serverName) {
         return new ClientTls(
@@ -123,7 +127,10 @@ class HttpsTest {
         return URI.create("https://localhost:" + api.http.securePort());
     }
 
-    /** Each failure is explained, whether an alert or a closed connection told of it. */
+    /**
+     * The client must explain each failure, whether it sees a TLS alert or only a closed
+     * connection.
+     */
     @ParameterizedTest
     @CsvSource(
             delimiter = '~',
@@ -252,7 +259,7 @@ class HttpsTest {
     @Test
     void aConnectionWithoutAHandshakeEnds() throws Exception {
         start("server", ", \"limits\": {\"https_handshake_timeout\": \"2s\"}");
-        // On a busy machine a handshake may take longer.
+        // Retry, because a handshake can exceed the timeout on a busy machine.
         try (Wire established =
                         await().atMost(60, SECONDS)
                                 .ignoreExceptions()

@@ -27,7 +27,7 @@ import registry.api.ApiException;
 import registry.rpc.RouteFlag;
 import registry.server.config.AclConfig;
 
-/** Servers answer reads on the selector's thread, where nothing may wait. */
+/** Tests the reads that a server handles on a selector thread, where blocking is not allowed. */
 class ImmediateRoutesTest {
     private static final List<String> WAITING =
             List.of(
@@ -44,7 +44,7 @@ class ImmediateRoutesTest {
 
     @TempDir Path dir;
 
-    /** The JVM records each moment in which a thread waits. */
+    /** Uses Java Flight Recorder to detect any blocking on the calling thread. */
     @Test
     void theirHandlersNeverWait() throws Exception {
         try (var single = new SingleServer(dir, NODE, AclConfig.OFF);
@@ -54,7 +54,7 @@ class ImmediateRoutesTest {
             Map<Route, ApiRequest> requests = new HashMap<>();
             for (Route route : api.http.routes().all()) {
                 if (route.is(RouteFlag.READ)) {
-                    // To know a token may take a call.
+                    // A local permission check could block on an RPC to resolve the token.
                     assertThat(route.need()).isSameAs(RequiredPermission.SERVERS);
                     ApiRequest request = to(route);
                     if (isInMemory(route, request)) {
@@ -70,7 +70,7 @@ class ImmediateRoutesTest {
             for (Route route : requests.keySet()) {
                 assertThat(route.handler().now(requests.get(route))).isNotNull();
             }
-            // Shows that waiting is recorded.
+            // Park once to prove that blocking is recorded.
             LockSupport.parkNanos(1);
             recording.stop();
             assertThat(waits(recording)).hasSize(1).first().asString().contains("ThreadPark");
@@ -79,7 +79,7 @@ class ImmediateRoutesTest {
 
     private static boolean isInMemory(Route route, ApiRequest request) throws Exception {
         try {
-            // An answer is known to be short when it was made before.
+            // Call the blocking handler first, so that the response is known to be small.
             route.handler().answer(request);
             return route.handler().now(request) != null;
         } catch (ApiException e) {
@@ -87,7 +87,7 @@ class ImmediateRoutesTest {
         }
     }
 
-    /** A request for something that is not there. */
+    /** Returns a request for a resource that does not exist. */
     private static ApiRequest to(Route route) {
         return new ApiRequest(
                 route.method(),

@@ -14,7 +14,10 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.gossip.KeyringReport;
 import registry.api.json.Json;
 
-/** The keys of gossip; expected texts are those captured of Consul 1.9.8. */
+/**
+ * Tests the gossip keyring endpoints. The expected responses are based on recordings of Consul
+ * 1.9.8.
+ */
 class KeyringRoutesTest {
     private static final String PATH = "/v1/operator/keyring";
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import registry.agent.config.TestConfigs;
 import registry.api.ApiException;
 
-/** What is too much, too deep, too slow or from the wrong place is refused with a reason. */
+/** Tests the limits on request size, nesting depth, connections and origin. */
 class LimitsTest {
     @AutoClose private TestApi api;
 
@@ -25,7 +25,9 @@ class LimitsTest {
         api = TestApi.start("{\"limits\": {\"http_max_conns_per_client\": 20}}");
     }
 
-    /** Seen: the next request on the kept connection found it closed. */
+    /**
+     * Regression test: without the header, clients reused a connection that the server had closed.
+     */
     @Test
     void aHeadThatIsNoHttpIsToldThatItsConnectionEnds() throws IOException {
         var answer = api.send("GET", "/v1/kv/a%00b");
@@ -65,7 +67,7 @@ class LimitsTest {
         assertThat(api.servers.called).isEmpty();
     }
 
-    /** Seen: the client found the connection closed when it sent the body. */
+    /** Regression test: the server closed the connection before the client had sent the body. */
     @Test
     void whoIsRefusedMaySendTheBodyLater() throws IOException {
         try (Wire wire = api.wire()) {
@@ -161,7 +163,7 @@ class LimitsTest {
                 Wire wire = many.wire();
                 wires.add(wire);
                 wire.send(large);
-                // The last one is answered; the others are waited for.
+                // A request within the quota gets no response, because its headers are incomplete.
                 wire.socket.setSoTimeout(200);
                 try {
                     refused = wire.response().status();
@@ -218,7 +220,7 @@ class LimitsTest {
         }
     }
 
-    /** Nobody sends the rest of a body only to learn that its token is unknown. */
+    /** The client must not have to upload the body before it learns that its token is unknown. */
     @Test
     void anUnknownTokenIsRefusedBeforeALargeBodyIsRead() throws IOException {
         try (var guarded = TestApi.start("{\"acl\": {\"enabled\": true}}")) {

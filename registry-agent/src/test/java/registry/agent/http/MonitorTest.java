@@ -11,7 +11,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The log as a live answer. */
+/** Tests the log stream of {@code /v1/agent/monitor}. */
 @Timeout(60)
 class MonitorTest {
     private static final String MONITOR = "/v1/agent/monitor";
@@ -31,7 +31,7 @@ class MonitorTest {
     void linesComeAsTheyAreLogged() throws IOException {
         try (Wire wire = api.wire()) {
             wire.get(MONITOR);
-            // Before any line: the client is to know that it is heard.
+            // The headers must arrive before the first log line.
             Wire.Response head = wire.head();
             assertThat(head.status()).isEqualTo(200);
             assertThat(head.header("Content-Type")).isEqualTo("text/plain; charset=utf-8");
@@ -68,7 +68,7 @@ class MonitorTest {
         }
     }
 
-    /** Who reads nothing neither holds up the log nor fills memory. */
+    /** A client that does not read must not block logging or exhaust memory. */
     @Test
     void linesThatAreNotTakenInTimeAreDroppedAndCounted() throws IOException {
         var line = "x".repeat(1000) + "\n";

@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import registry.api.ApiException;
 
-/** The text of the contract names every route that is served, and none that is not. */
+/** Tests that the OpenAPI specification lists exactly the routes that are served. */
 class OpenApiTest {
     private static final Pattern PATH = Pattern.compile("^  (/[^:]*):$");
     private static final Pattern METHOD =
@@ -29,7 +29,7 @@ class OpenApiTest {
             Matcher pathMatcher = PATH.matcher(line);
             Matcher methodMatcher = METHOD.matcher(line);
             if (pathMatcher.matches()) {
-                // A parameter at the end stands for all that follows, another one for a name.
+                // A trailing parameter corresponds to a prefix route, and any other to a wildcard.
                 path = pathMatcher.group(1).replaceAll("\\{\\w+}$", "").replaceAll("\\{\\w+}", "*");
             } else if (methodMatcher.matches()) {
                 written.add(methodMatcher.group(1).toUpperCase(Locale.ROOT) + " " + path);

@@ -31,7 +31,7 @@ import registry.rpc.acl.DefaultPolicy;
 import registry.rpc.acl.ResolvedToken;
 import registry.rpc.filter.Filter;
 
-/** Whatever comes over HTTP or stands in a file is read in a time that grows with its length. */
+/** Tests that the parsers for HTTP input and configuration files run in about linear time. */
 class ParserComplexityTest {
     private static final List<String> QUERIES =
             List.of("a&", "a=1&", "&", "=", "+", "%41", "a%3D&", "%", "é");
@@ -62,7 +62,7 @@ class ParserComplexityTest {
                     " ",
                     "\\");
 
-    /** The members of an object or the elements of a list, which get numbers. */
+    /** Templates for JSON object fields, which are repeated with a sequence number. */
     private static final List<String> MEMBERS =
             List.of(
                     "\"a%d\":1",
@@ -94,7 +94,7 @@ class ParserComplexityTest {
         void read(String text) throws Exception;
     }
 
-    /** A reader, and what it gets as often as it takes. */
+    /** A parser and a generator that repeats a pattern to build its input. */
     private record Case(String name, int times, IntFunction<String> text, Reader reader) {
         static Stream<Case> of(String name, int times, List<String> units, Reader reader) {
             return units.stream()
@@ -224,7 +224,8 @@ class ParserComplexityTest {
                 | IOException
                 | IllegalArgumentException
                 | HclParser.SyntaxException e) {
-            assertThat(e).isNotNull(); // most are refused
+            assertThat(e)
+                    .isNotNull(); // Most of the inputs are invalid. Only the parsing time matters.
         } catch (Exception e) {
             throw new IllegalStateException(e);
         }

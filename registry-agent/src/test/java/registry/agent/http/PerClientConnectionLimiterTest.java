@@ -15,7 +15,7 @@ import org.eclipse.jetty.util.Callback;
 import org.junit.jupiter.api.Test;
 
 class PerClientConnectionLimiterTest {
-    /** Idle connections from a few addresses may not keep all others out. */
+    /** Idle connections from a few addresses must not lock out other clients. */
     @Test
     void whenThereAreTooManyTheLongestIdleOfTheLargestClientEnds() throws Exception {
         var connections = new PerClientConnectionLimiter(0, 3);

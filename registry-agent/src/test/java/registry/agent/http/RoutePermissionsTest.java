@@ -49,14 +49,16 @@ import registry.server.acl.AclEndpoint;
 import registry.server.config.AclConfig;
 
 /**
- * Asks each route of the table without a token, with all rights but one that it needs, and with
- * exactly those, over a real server that denies what no rule allows.
+ * Tests the ACL requirements of every route against a real server with a default-deny policy. Each
+ * route is called without a token, with all permissions except a required one, and with exactly the
+ * required ones.
  */
 @Execution(ExecutionMode.CONCURRENT)
 class RoutePermissionsTest {
     /**
-     * A line for each request: method, path of the route, target, what the answer contains with the
-     * rights and not without (a dash: it is refused without), the rights, the body.
+     * The test cases, one per line: method, route path, request target, text that only an
+     * authorized response contains (a dash if an unauthorized request is denied), required
+     * permissions, and body.
      */
     private static final String CASES =
             """
@@ -253,16 +255,16 @@ class RoutePermissionsTest {
                 assertThat(send("root", "GET", "/v1/acl/tokens", "").status()).isEqualTo(200));
     }
 
-    /** The way to the servers, which can be cut. */
+    /** A server client whose connection the test can cut. */
     private static class Reachable implements ServerClient {
         private final ServerClient serverClient;
         private final Set<Future<ApiResponse>> asked = ConcurrentHashMap.newKeySet();
         private volatile boolean cut;
 
-        /** Whether the leader has no access control yet. */
+        /** Whether to simulate a leader that does not have ACLs enabled yet. */
         private volatile boolean open;
 
-        /** How often somebody asked what a token may do without waiting for a change. */
+        /** The number of non-blocking token resolutions. */
         final AtomicInteger fresh = new AtomicInteger();
 
         Reachable(ServerClient serverClient) {
@@ -338,7 +340,7 @@ class RoutePermissionsTest {
                 : Json.tree(answer.body());
     }
 
-    /** A token with these rules alone. */
+    /** Returns the secret of a token that has exactly the given rules. */
     private String token(String rules) throws IOException {
         String known = secrets.get(rules);
         if (known != null) {
@@ -360,19 +362,21 @@ class RoutePermissionsTest {
                 : "%s \"%s\" { policy = \"%s\" }\n".formatted(parts[0], parts[1], parts[2]);
     }
 
-    /** Everything but this right. */
+    /** Returns rules that grant everything except the given permission. */
     private static String allBut(String need) {
         String resource = need.split("[:_]")[0];
         String named =
                 Stream.of("agent", "event", "key", "node", "query", "service", "session")
-                        // Either of the node's and the service's right suffices to deregister.
+                        // Omit service write, because either it or node write allows
+                        // deregistration.
                         .filter(each -> !need.endsWith("write") || !each.equals("service"))
                         .map(each -> each + "_prefix \"\" { policy = \"write\" }\n")
                         .collect(Collectors.joining());
         String others =
                 Stream.of("acl", "keyring", "operator")
                         .filter(each -> !each.equals(resource))
-                        // acl:write also shows all prepared queries.
+                        // Omit acl:write for queries, because it also reveals all prepared
+                        // queries.
                         .filter(each -> !each.equals("acl") || !resource.equals("query"))
                         .map(each -> each + " = \"write\"\n")
                         .collect(Collectors.joining());
@@ -455,7 +459,7 @@ class RoutePermissionsTest {
                             .map(RoutePermissionsTest::rule)
                             .collect(Collectors.joining());
             if (!isGranted(each, token(rules))) {
-                wrong.add(each + ": refused with " + each.needs());
+                wrong.add(each + ": denied with " + each.needs());
             }
             if (each.method().equals("DELETE") || each.target().matches(".*(register|destroy).*")) {
                 fill();
@@ -613,9 +617,9 @@ class RoutePermissionsTest {
         assertThat(send("unknown", "GET", self, "").status()).isEqualTo(500);
         int before = servers.fresh.get();
         servers.cut(false);
-        // The servers may have another default policy since.
+        // The token is resolved from scratch, because the default policy may have changed.
         await().until(() -> servers.fresh.get() > before);
-        // The rights are followed again when a changed policy has arrived.
+        // A policy change proves that the blocking query has resumed.
         String policy = manage("GET", "/v1/acl/policy/name/observer", "").path("ID").asText();
         manage("PUT", "/v1/acl/policy/" + policy, "{\"Name\":\"observer\",\"Rules\":\"\"}");
         await().untilAsserted(
@@ -655,7 +659,7 @@ class RoutePermissionsTest {
         String all =
                 token(
                         "node_prefix \"\" { policy = \"read\" } service_prefix \"\" { policy = \"read\" }");
-        // The second answer is a cached one.
+        // The second response comes from the cache.
         for (int i = 0; i < 2; i++) {
             for (String path : List.of("/v1/health/service/web", "/v1/catalog/node/node1")) {
                 assertThat(send(some, "GET", path, "").header(filtered)).isEqualTo("true");
@@ -666,7 +670,10 @@ class RoutePermissionsTest {
         assertThat(send(some, "GET", "/v1/catalog/nodes", "").header(filtered)).isNull();
     }
 
-    /** Seen: with any token the names of all keys and services could be found, letter by letter. */
+    /**
+     * Regression test: any token could enumerate key and service names letter by letter through
+     * this header.
+     */
     @Test
     void nobodyLearnsWhetherANameExistsThatHeMayNotSee() throws IOException {
         fill();
@@ -693,7 +700,7 @@ class RoutePermissionsTest {
                 boolean node = path.contains("node");
                 String there = path.contains("/kv/") ? "a" : node ? "node1" : "web";
                 if (node && token.equals(tokens.get(2))) {
-                    // It may see all nodes.
+                    // This token can read all nodes.
                     continue;
                 }
                 assertThat(send(token, "GET", path.formatted(there), "").header(filtered))
@@ -702,7 +709,7 @@ class RoutePermissionsTest {
             }
         }
         assertThat(send(tokens.get(1), "GET", "/v1/kv/app/?keys", "").header(filtered))
-                .as("a part of it is visible")
+                .as("part of the prefix is visible")
                 .isEqualTo("true");
         assertThat(send(tokens.get(0), "GET", "/v1/kv/app/?keys", "").header(filtered)).isNull();
         assertThat(send(tokens.get(1), "GET", "/v1/kv/app/b?keys", "").header(filtered)).isNull();

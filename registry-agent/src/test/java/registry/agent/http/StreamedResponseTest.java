@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.ApiException;
 import registry.common.limit.ClientQuota;
 
-/** Large answers are written while their clients take them. */
+/** Tests that large responses are streamed to the client. */
 @ParameterizedClass(name = "server: {0}")
 @ValueSource(booleans = {true, false})
 class StreamedResponseTest {
@@ -46,7 +46,7 @@ class StreamedResponseTest {
             Wire.Response plain = wire.response();
             assertThat(plain.header("X-Consul-Index")).isNotNull();
             assertThat(plain.body()).hasSize(ROW.length * ROWS);
-            // The connection is good for the next request.
+            // The connection can be reused.
             wire.request("GET", "/v1/kv/?recurse", null, "Accept-Encoding: gzip");
             Wire.Response zipped = wire.response();
             assertThat(zipped.header("Content-Encoding")).isEqualTo("gzip");
@@ -56,7 +56,9 @@ class StreamedResponseTest {
         }
     }
 
-    /** Its next request may come while the thread that answered is still at the end of that. */
+    /**
+     * The next request can arrive while the thread that wrote the response is still completing it.
+     */
     @Test
     void whoAsksAgainAtOnceIsAnswered() throws IOException {
         byte[] large = "x".repeat(1 << 20).getBytes(US_ASCII);
@@ -71,7 +73,7 @@ class StreamedResponseTest {
         }
     }
 
-    /** A few that read the same large tree may not take the memory of all. */
+    /** Without streaming, a few clients that read a large tree could exhaust the heap. */
     @Test
     void soIsThatOfATransaction() throws IOException {
         api.servers.content =
@@ -91,7 +93,7 @@ class StreamedResponseTest {
                 .contains("],\"Errors\":null}");
     }
 
-    /** Without the last chunk nobody takes half an answer for a whole one. */
+    /** The missing final chunk lets the client detect a truncated response. */
     @Test
     void anAnswerThatEndsEarlyBreaksTheConnection() throws IOException {
         api.servers.content =

@@ -27,7 +27,7 @@ import registry.api.Node;
 import registry.rpc.ServerClient;
 import registry.server.storage.NodeStore;
 
-/** An HTTP API on a free port of the loopback, over servers that the test holds in its hand. */
+/** An HTTP API on a free loopback port, backed by servers that the test controls. */
 final class TestApi implements AutoCloseable {
     final FakeServers servers = new FakeServers();
     final FakeMembers members = new FakeMembers();
@@ -42,7 +42,9 @@ final class TestApi implements AutoCloseable {
     final List<Consumer<String>> taps = new CopyOnWriteArrayList<>();
 
     /**
-     * @param others null for {@link #servers}
+     * Creates the API without starting it.
+     *
+     * @param serverClient the servers to use, or null for {@link #servers}
      */
     TestApi(AgentConfig config, ServerClient others) throws IOException {
         ServerClient servers = others == null ? this.servers : others;
@@ -75,7 +77,9 @@ final class TestApi implements AutoCloseable {
     }
 
     /**
-     * @param settings as a file would have them
+     * Creates and starts the API of a server agent.
+     *
+     * @param settings the agent configuration as JSON
      */
     static TestApi start(String settings) throws IOException {
         return start(settings, true);
@@ -103,7 +107,7 @@ final class TestApi implements AutoCloseable {
         return new Wire(http.port());
     }
 
-    /** One request on a connection of its own. */
+    /** Sends one request on a new connection. */
     Wire.Response send(String method, String target, String... headers) throws IOException {
         return send(method, target, null, headers);
     }

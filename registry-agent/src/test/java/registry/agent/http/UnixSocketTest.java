@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
 import registry.common.tls.ClientTls;
 
-/** The API on a UNIX socket, asked by our own client. */
+/** Tests the API on a Unix socket with {@link RegistryClient}. */
 class UnixSocketTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final String PARK = "/v1/catalog/nodes?wait=300s&index=7";
@@ -112,7 +112,7 @@ class UnixSocketTest {
                             try {
                                 answered.add(client().get(PARK, TIMEOUT));
                             } catch (IOException | InterruptedException e) {
-                                // Told by the absence of the answer.
+                                // The assertion below fails if there is no response.
                             }
                         });
         await().atMost(30, SECONDS).until(() -> api.servers.held.size() == 1);

@@ -10,7 +10,7 @@ import registry.agent.http.route.QueryString;
 import registry.agent.http.route.UrlCodec;
 import registry.common.net.PercentEncoding;
 
-/** Paths and parameters are read and written as Go does. */
+/** Tests that paths and query parameters are decoded and encoded as in Go. */
 class UrlTextTest {
     @ParameterizedTest
     @CsvSource({

@@ -10,18 +10,18 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A client's end of one connection, byte by byte. */
+/** A raw HTTP/1 client connection that gives tests control over every byte. */
 final class Wire implements AutoCloseable {
     final Socket socket;
     private final InputStream in;
 
-    /** An answer as it came. */
+    /** A response as it was received. */
     record Response(int status, List<String> headers, byte[] body) {
         String text() {
             return new String(body, StandardCharsets.UTF_8);
         }
 
-        /** The value of a header; null when it is absent. */
+        /** Returns the value of a header, or null if it is absent. */
         String header(String name) {
             for (String line : headers) {
                 int colon = line.indexOf(':');
@@ -37,9 +37,7 @@ final class Wire implements AutoCloseable {
         this(new Socket(InetAddress.getLoopbackAddress(), port));
     }
 
-    /**
-     * @param socket with TLS, say
-     */
+    /** Wraps a connected socket, which may use TLS. */
     Wire(Socket socket) throws IOException {
         this.socket = socket;
         socket.setSoTimeout(20_000);
@@ -80,7 +78,7 @@ final class Wire implements AutoCloseable {
         return response("GET");
     }
 
-    /** Status and headers of the next answer. */
+    /** Reads the status and headers of the next response. */
     Response head() throws IOException {
         String statusLine = line();
         while (statusLine.startsWith("HTTP/1.1 100")) {
@@ -94,7 +92,7 @@ final class Wire implements AutoCloseable {
         return new Response(Integer.parseInt(statusLine.split(" ")[1]), headers, new byte[0]);
     }
 
-    /** The next answer on this connection. */
+    /** Reads the next response on this connection. */
     Response response(String method) throws IOException {
         Response response = head();
         String length = response.header("Content-Length");
@@ -123,8 +121,8 @@ final class Wire implements AutoCloseable {
     }
 
     /**
-     * The next chunk of an answer; empty at its end. The server sends the end of a chunk's line
-     * with the next one, so it is not waited for here.
+     * Reads the next chunk, which is empty at the end of the body. Does not wait for the chunk's
+     * trailing CRLF, which the server sends with the following chunk.
      */
     byte[] chunk() throws IOException {
         String size = line();
@@ -138,12 +136,12 @@ final class Wire implements AutoCloseable {
         return chunk;
     }
 
-    /** All that comes until the peer closes. */
+    /** Reads until the peer closes the connection. */
     String rest() throws IOException {
         return new String(in.readAllBytes(), StandardCharsets.UTF_8);
     }
 
-    /** True when the peer has closed, and nothing is left to read. */
+    /** Returns whether the peer has closed the connection and no data remains. */
     boolean isClosed() throws IOException {
         try {
             return in.read() < 0;
@@ -166,7 +164,7 @@ final class Wire implements AutoCloseable {
         }
     }
 
-    /** Ends the connection with RST. */
+    /** Closes the connection with a TCP RST. */
     void reset() throws IOException {
         socket.setSoLinger(true, 0);
         socket.close();

@@ -15,7 +15,7 @@ final class UiRoutes {
     private final AgentConfig config;
 
     @GuardedBy("this")
-    private @Nullable UiDocument document; // Guarded by this.
+    private @Nullable UiDocument document;
 
     UiRoutes(AgentConfig config) {
         this.config = config;
