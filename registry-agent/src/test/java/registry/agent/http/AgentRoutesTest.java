@@ -32,10 +32,10 @@ class AgentRoutesTest {
     }
 
     private void register(String json) throws IOException {
-        var answer = put("/v1/agent/service/register", json);
-        assertThat(answer.status()).as(answer.text()).isEqualTo(200);
-        assertThat(answer.body()).isEmpty();
-        assertThat(answer.header("Content-Type")).isNull();
+        var response = put("/v1/agent/service/register", json);
+        assertThat(response.status()).as(response.text()).isEqualTo(200);
+        assertThat(response.body()).isEmpty();
+        assertThat(response.header("Content-Type")).isNull();
     }
 
     private JsonNode get(String path) throws IOException {
@@ -43,41 +43,41 @@ class AgentRoutesTest {
     }
 
     @Test
-    void checksThatNobodyMaySendAreRefused() throws IOException {
+    void rejectsHttpChecksThatAllowRequestInjection() throws IOException {
         String check = "{'Name': 'c', 'Interval': '1s', 'HTTP': 'http://a/%s', %s}";
-        for (String wrong :
+        for (String invalid :
                 List.of(
                         check.formatted("", "'Method': 'SET a b\\r\\nGET'"),
                         check.formatted("", "'Header': {'X': ['a\\r\\nX: b']}"),
                         check.formatted("", "'Header': {'X: a\\r\\nX': ['b']}"),
                         check.formatted("\\n", "'Method': 'GET'"))) {
-            Wire.Response answer = put("/v1/agent/check/register", wrong);
-            assertThat(answer.status()).as(wrong).isEqualTo(400);
-            assertThat(answer.text()).startsWith("Invalid check: net/http: ");
+            Wire.Response response = put("/v1/agent/check/register", invalid);
+            assertThat(response.status()).as(invalid).isEqualTo(400);
+            assertThat(response.text()).startsWith("Invalid check: net/http: ");
         }
-        String right = check.formatted("a b", "'Header': {'X': ['a\\n']}");
-        assertThat(put("/v1/agent/check/register", right).status()).isEqualTo(200);
+        String valid = check.formatted("a b", "'Header': {'X': ['a\\n']}");
+        assertThat(put("/v1/agent/check/register", valid).status()).isEqualTo(200);
     }
 
     @Test
-    void aServiceHasAtMost128Checks() throws IOException {
+    void limitsServiceTo128Checks() throws IOException {
         String service = "{'Name': 'web', 'Checks': [%s]}";
         IntFunction<String> check = n -> "{'CheckID': 'c%d', 'TTL': '1m'}".formatted(n);
-        String most = IntStream.range(0, 128).mapToObj(check).collect(Collectors.joining(","));
-        register(service.formatted(most));
-        register(service.formatted(most));
-        for (String more : List.of(most + "," + check.apply(128), check.apply(128))) {
-            Wire.Response answer = put("/v1/agent/service/register", service.formatted(more));
-            assertThat(answer.status()).isEqualTo(400);
-            assertThat(answer.text()).isEqualTo("A service is limited to 128 checks");
+        String maxChecks = IntStream.range(0, 128).mapToObj(check).collect(Collectors.joining(","));
+        register(service.formatted(maxChecks));
+        register(service.formatted(maxChecks));
+        for (String tooMany : List.of(maxChecks + "," + check.apply(128), check.apply(128))) {
+            Wire.Response response = put("/v1/agent/service/register", service.formatted(tooMany));
+            assertThat(response.status()).isEqualTo(400);
+            assertThat(response.text()).isEqualTo("A service is limited to 128 checks");
         }
-        String alone = "{'Name': 'c128', 'ServiceID': 'web', 'TTL': '1m'}";
-        assertThat(put("/v1/agent/check/register", alone).status()).isEqualTo(400);
+        String standalone = "{'Name': 'c128', 'ServiceID': 'web', 'TTL': '1m'}";
+        assertThat(put("/v1/agent/check/register", standalone).status()).isEqualTo(400);
         assertThat(put("/v1/agent/service/maintenance/web?enable=true").status()).isEqualTo(200);
     }
 
     @Test
-    void aServiceIsWaitedForByItsHash() throws IOException {
+    void blocksOnServiceContentHash() throws IOException {
         register("{'Name': 'min'}");
         String hash = api.send("GET", "/v1/agent/service/min").header("X-Consul-ContentHash");
         assertThat(get("/v1/agent/service/min").get("ContentHash").textValue()).isEqualTo(hash);
@@ -97,7 +97,7 @@ class AgentRoutesTest {
     }
 
     @Test
-    void theAgentTellsOfItself() throws IOException {
+    void servesAgentInformationAndLifecycleEndpoints() throws IOException {
         JsonNode self = get("/v1/agent/self");
         assertThat(self.at("/Config/NodeName").textValue()).isEqualTo("n1");
         assertThat(self.at("/Config/NodeID").textValue()).hasSize(36);
@@ -125,7 +125,7 @@ class AgentRoutesTest {
     }
 
     @Test
-    void requestsAreMeasured() throws IOException {
+    void recordsRequestMetrics() throws IOException {
         api.close();
         api =
                 TestApi.start(
@@ -134,11 +134,11 @@ class AgentRoutesTest {
         api.send("GET", "/v1/kv/a");
         api.send("GET", "/v1/kv/a");
         api.send("GET", "/v1/agent/self");
-        var answer = api.send("GET", "/v1/agent/metrics?format=prometheus");
-        assertThat(answer.status()).isEqualTo(200);
-        assertThat(answer.header("Content-Type"))
+        var response = api.send("GET", "/v1/agent/metrics?format=prometheus");
+        assertThat(response.status()).isEqualTo(200);
+        assertThat(response.header("Content-Type"))
                 .isEqualTo("text/plain; version=0.0.4; charset=utf-8");
-        assertThat(answer.text())
+        assertThat(response.text())
                 .contains(
                         "consul_api_http_count{method=\"GET\",path=\"v1_kv_\"} 2\n",
                         "consul_api_http_count{method=\"PUT\",path=\"v1_kv_\"} 1\n",

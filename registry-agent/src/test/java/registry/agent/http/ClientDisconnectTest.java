@@ -33,7 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ClientDisconnectTest {
     @Parameter boolean isServer;
 
-    private static final String PARK = "/v1/catalog/nodes?wait=300s&index=";
+    private static final String BLOCKING_QUERY = "/v1/catalog/nodes?wait=300s&index=";
 
     @AutoClose private TestApi api;
 
@@ -42,22 +42,22 @@ class ClientDisconnectTest {
         api = TestApi.start("{}", isServer);
     }
 
-    private void awaitHeld(int count) {
-        await().atMost(10, SECONDS).until(() -> api.servers.held.size() == count);
+    private void awaitBlockedQueries(int count) {
+        await().atMost(10, SECONDS).until(() -> api.servers.blocked.size() == count);
     }
 
     @Test
-    void closedAndResetClientsAreForgotten() throws IOException {
+    void cancelsQueriesOfClosedAndResetConnections() throws IOException {
         try (Wire closing = api.wire();
                 Wire resetting = api.wire();
                 Wire staying = api.wire()) {
             for (Wire wire : List.of(closing, resetting, staying)) {
-                wire.get(PARK + "7");
+                wire.get(BLOCKING_QUERY + "7");
             }
-            awaitHeld(3);
+            awaitBlockedQueries(3);
             closing.close();
             resetting.reset();
-            awaitHeld(1);
+            awaitBlockedQueries(1);
             api.servers.change();
             assertThat(staying.response().header("X-Consul-Index")).isEqualTo("8");
         }
@@ -65,34 +65,34 @@ class ClientDisconnectTest {
 
     /** A filtered read can wait to be scheduled even without an index. */
     @Test
-    void whoHasGoneTakesNoTurnOfThoseThatWait() throws IOException {
+    void cancelsQueuedFilterQueryOnDisconnect() throws IOException {
         api.servers.busy = true;
         try (Wire wire = api.wire()) {
             wire.get("/v1/catalog/nodes?filter=Node==a");
-            awaitHeld(1);
+            awaitBlockedQueries(1);
         }
-        awaitHeld(0);
+        awaitBlockedQueries(0);
     }
 
     @Test
-    void aClosedHalfIsAnsweredAtOnceWithWhatIsKnown() throws IOException {
+    void respondsImmediatelyOnHalfClose() throws IOException {
         try (Wire wire = api.wire()) {
-            wire.get(PARK + "7");
-            awaitHeld(1);
+            wire.get(BLOCKING_QUERY + "7");
+            awaitBlockedQueries(1);
             wire.socket.shutdownOutput();
-            var answer = wire.response();
-            assertThat(answer.status()).isEqualTo(200);
-            assertThat(answer.header("X-Consul-Index")).isEqualTo("7");
+            var response = wire.response();
+            assertThat(response.status()).isEqualTo(200);
+            assertThat(response.header("X-Consul-Index")).isEqualTo("7");
             assertThat(wire.isClosed()).isTrue();
         }
     }
 
     @Test
-    void aConnectionParksAgainAndAgain() throws IOException {
+    void reusesConnectionForRepeatedBlockingQueries() throws IOException {
         try (Wire wire = api.wire()) {
             for (int index = 7; index < 57; index++) {
-                wire.get(PARK + index);
-                awaitHeld(1);
+                wire.get(BLOCKING_QUERY + index);
+                awaitBlockedQueries(1);
                 api.servers.change();
                 assertThat(wire.response().header("X-Consul-Index")).isEqualTo("" + (index + 1));
             }
@@ -102,14 +102,16 @@ class ClientDisconnectTest {
     }
 
     @Test
-    void pipelinedRequestsInOneSegmentAreAnsweredInTurn() throws IOException {
+    void servesPipelinedRequestsInOrder() throws IOException {
         try (Wire wire = api.wire()) {
             wire.send(
-                    head("GET", PARK + "7") + head("GET", PARK + "8") + head("GET", "/v1/kv/none"));
-            awaitHeld(1);
+                    requestText("GET", BLOCKING_QUERY + "7")
+                            + requestText("GET", BLOCKING_QUERY + "8")
+                            + requestText("GET", "/v1/kv/none"));
+            awaitBlockedQueries(1);
             api.servers.change();
             assertThat(wire.response().header("X-Consul-Index")).isEqualTo("8");
-            awaitHeld(1);
+            awaitBlockedQueries(1);
             api.servers.change();
             assertThat(wire.response().header("X-Consul-Index")).isEqualTo("9");
             assertThat(wire.response().status()).isEqualTo(404);
@@ -117,14 +119,14 @@ class ClientDisconnectTest {
     }
 
     @Test
-    void pipelinedBytesThatComeWhileParkedAreKept() throws IOException {
+    void buffersPipelinedBytesDuringBlockingQuery() throws IOException {
         try (Wire wire = api.wire()) {
             String body = "x".repeat(100);
             String next =
                     "PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n\r\n"
                             + body;
-            wire.send(head("GET", PARK + "7") + next.substring(0, 10));
-            awaitHeld(1);
+            wire.send(requestText("GET", BLOCKING_QUERY + "7") + next.substring(0, 10));
+            awaitBlockedQueries(1);
             // Send one byte at a time, so that the disconnect watch performs many reads.
             for (int at = 10; at < 60; at++) {
                 wire.send(next.substring(at, at + 1));
@@ -138,16 +140,16 @@ class ClientDisconnectTest {
     }
 
     @Test
-    void moreThanTheBufferTakesWaitsForTheAnswer() throws IOException {
+    void servesPipelinedRequestsThatExceedBuffer() throws IOException {
         try (Wire wire = api.wire()) {
-            wire.get(PARK + "7");
-            awaitHeld(1);
+            wire.get(BLOCKING_QUERY + "7");
+            awaitBlockedQueries(1);
             var requests = new StringBuilder();
             for (int n = 0; n < 300; n++) {
-                requests.append(head("GET", "/v1/kv/none"));
+                requests.append(requestText("GET", "/v1/kv/none"));
             }
             wire.send(requests.toString());
-            assertThat(api.servers.held).hasSize(1);
+            assertThat(api.servers.blocked).hasSize(1);
             api.servers.change();
             assertThat(wire.response().header("X-Consul-Index")).isEqualTo("8");
             for (int n = 0; n < 300; n++) {
@@ -157,14 +159,14 @@ class ClientDisconnectTest {
     }
 
     @Test
-    void oldClientsAreAnsweredAndClosed() throws IOException {
+    void servesAndClosesHttp10Connections() throws IOException {
         try (Wire wire = api.wire();
                 Wire gone = api.wire()) {
-            wire.send("GET " + PARK + "7 HTTP/1.0\r\n\r\n");
-            gone.send("GET " + PARK + "7 HTTP/1.0\r\n\r\n");
-            awaitHeld(2);
+            wire.send("GET " + BLOCKING_QUERY + "7 HTTP/1.0\r\n\r\n");
+            gone.send("GET " + BLOCKING_QUERY + "7 HTTP/1.0\r\n\r\n");
+            awaitBlockedQueries(2);
             gone.close();
-            awaitHeld(1);
+            awaitBlockedQueries(1);
             api.servers.change();
             assertThat(wire.response().header("X-Consul-Index")).isEqualTo("8");
             assertThat(wire.isClosed()).isTrue();
@@ -172,25 +174,25 @@ class ClientDisconnectTest {
     }
 
     @Test
-    void manyWhoHangUpAtOnceAreForgotten() throws IOException {
+    void cancelsQueriesWhenManyClientsDisconnect() throws IOException {
         var wires = new ArrayList<Wire>();
         for (int n = 0; n < 500; n++) {
             Wire wire = api.wire();
             wires.add(wire);
-            wire.get(PARK + "7");
+            wire.get(BLOCKING_QUERY + "7");
         }
-        awaitHeld(500);
+        awaitBlockedQueries(500);
         for (Wire wire : wires) {
             wire.close();
         }
-        awaitHeld(0);
+        awaitBlockedQueries(0);
     }
 
     @Test
-    void aRequestWithABodyMayParkToo() throws IOException {
+    void supportsBlockingQueryWithBody() throws IOException {
         try (Wire wire = api.wire()) {
-            wire.request("GET", PARK + "7", new byte[10]);
-            awaitHeld(1);
+            wire.request("GET", BLOCKING_QUERY + "7", new byte[10]);
+            awaitBlockedQueries(1);
             api.servers.change();
             assertThat(wire.response().header("X-Consul-Index")).isEqualTo("8");
             wire.get("/v1/kv/none");
@@ -200,19 +202,19 @@ class ClientDisconnectTest {
 
     /** Runs clients that poll and randomly disconnect while the index changes continuously. */
     @Test
-    void randomClosesAgainstWakesLoseAndMixNothing() throws Exception {
+    void keepsResponsesCorrectWhenDisconnectsRaceWithChanges() throws Exception {
         long seed = Long.getLong("registry.seed", 1);
         System.out.println("seed " + seed);
         api.servers.recording = false;
-        var wrong = new ConcurrentLinkedQueue<String>();
-        var answers = new AtomicLong();
-        var kills = new AtomicLong();
-        BooleanSupplier enough = () -> answers.get() > 1000 && kills.get() > 50;
+        var failures = new ConcurrentLinkedQueue<String>();
+        var responses = new AtomicLong();
+        var disconnects = new AtomicLong();
+        BooleanSupplier done = () -> responses.get() > 1000 && disconnects.get() > 50;
         try (var clients = Executors.newVirtualThreadPerTaskExecutor()) {
             List<Future<?>> all = new ArrayList<>();
             for (int n = 0; n < 64; n++) {
                 var random = new Random(seed + n);
-                Callable<Void> client = () -> poll(random, enough, wrong, answers, kills);
+                Callable<Void> client = () -> poll(random, done, failures, responses, disconnects);
                 all.add(clients.submit(client));
             }
             while (!all.stream().allMatch(Future::isDone)) {
@@ -223,36 +225,38 @@ class ClientDisconnectTest {
                 one.get();
             }
         }
-        System.out.println(answers + " responses, " + kills + " disconnects");
-        assertThat(wrong).isEmpty();
-        awaitHeld(0);
+        System.out.println(responses + " responses, " + disconnects + " disconnects");
+        assertThat(failures).isEmpty();
+        awaitBlockedQueries(0);
     }
 
     private Void poll(
             Random random,
-            BooleanSupplier enough,
-            ConcurrentLinkedQueue<String> wrong,
-            AtomicLong answers,
-            AtomicLong kills)
+            BooleanSupplier done,
+            ConcurrentLinkedQueue<String> failures,
+            AtomicLong responses,
+            AtomicLong disconnects)
             throws IOException {
-        while (!enough.getAsBoolean()) {
+        while (!done.getAsBoolean()) {
             try (Wire wire = api.wire()) {
                 long index = api.servers.index.get();
-                while (!enough.getAsBoolean()) {
-                    wire.get(PARK + index);
+                while (!done.getAsBoolean()) {
+                    wire.get(BLOCKING_QUERY + index);
                     if (random.nextInt(10) == 0) {
-                        kills.incrementAndGet();
+                        disconnects.incrementAndGet();
                         if (random.nextBoolean()) {
                             wire.reset();
                         }
                         break;
                     }
-                    var answer = wire.response();
-                    long next = Long.parseLong(answer.header("X-Consul-Index"));
-                    if (answer.status() != 200 || next <= index || !answer.text().equals("[]")) {
-                        wrong.add(index + " -> " + answer.headers());
+                    var response = wire.response();
+                    long next = Long.parseLong(response.header("X-Consul-Index"));
+                    if (response.status() != 200
+                            || next <= index
+                            || !response.text().equals("[]")) {
+                        failures.add(index + " -> " + response.headers());
                     }
-                    answers.incrementAndGet();
+                    responses.incrementAndGet();
                     index = next;
                 }
             }
@@ -260,7 +264,7 @@ class ClientDisconnectTest {
         return null;
     }
 
-    private static String head(String method, String target) {
+    private static String requestText(String method, String target) {
         return method + " " + target + " HTTP/1.1\r\nHost: localhost\r\n\r\n";
     }
 }

@@ -36,18 +36,18 @@ class DispatcherTest {
 
     /** After a redirect, a client would write without the body or delete a different key. */
     @Test
-    void writesOfUncleanKeysAreRefused() throws IOException {
+    void rejectsWritesToNonCanonicalKeys() throws IOException {
         for (String method : List.of("PUT", "DELETE")) {
             for (String key : List.of("/lead", "a//b", "a/../b")) {
-                var answer = api.send(method, "/v1/kv/" + key);
-                assertThat(answer.status()).isEqualTo(400);
-                assertThat(answer.text()).contains("X-Registry-Path: exact");
+                var response = api.send(method, "/v1/kv/" + key);
+                assertThat(response.status()).isEqualTo(400);
+                assertThat(response.text()).contains("X-Registry-Path: exact");
             }
         }
     }
 
     @Test
-    void whatIsRegisteredCanBeDeregistered() throws IOException {
+    void deregistersIdsWithSpecialCharacters() throws IOException {
         for (String id :
                 List.of(
                         "a/b",
@@ -89,18 +89,18 @@ class DispatcherTest {
     }
 
     @Test
-    void brokenEncodingsAreRefused() throws IOException {
+    void rejectsMalformedPercentEncoding() throws IOException {
         assertThat(api.send("GET", "/v1/kv/a%zz").status()).isEqualTo(400);
         assertThat(api.send("GET", "/v1/kv/a%ff").status()).isEqualTo(400);
         assertThat(api.send("GET", "/v1/catalog/nodes?x=%e9").status()).isEqualTo(200);
-        var answer = api.send("GET", "/v1/catalog/nodes?token=%zz");
-        assertThat(answer.status()).isEqualTo(500);
-        assertThat(answer.body()).isEmpty();
-        assertThat(answer.header("Vary")).isEqualTo("Accept-Encoding");
+        var response = api.send("GET", "/v1/catalog/nodes?token=%zz");
+        assertThat(response.status()).isEqualTo(500);
+        assertThat(response.body()).isEmpty();
+        assertThat(response.header("Vary")).isEqualTo("Accept-Encoding");
     }
 
     @Test
-    void keysMayHoldWhatPathsMay() throws IOException {
+    void decodesSpecialCharactersInKeys() throws IOException {
         assertThat(api.send("PUT", "/v1/kv/sp%20ace%2Fcaf%C3%A9;x=%25", new byte[] {1}).text())
                 .isEqualTo("true");
         assertThat(api.servers.values).containsOnlyKeys("sp ace/café;x=%");
@@ -110,7 +110,7 @@ class DispatcherTest {
 
     /** The web UI needs this to show any key that another client has written. */
     @Test
-    void aPathIsTakenAsItIsWhenTheClientAsksForThat() throws IOException {
+    void skipsPathCleaningWithExactHeader() throws IOException {
         for (String key : List.of("a/..//b", "line\nbreak", "\u202ex")) {
             api.servers.values.put(key, new byte[] {1});
             String target = "/v1/kv/" + PercentEncoding.query(key) + "?raw";
@@ -140,13 +140,13 @@ class DispatcherTest {
                 "a/b|400",
                 "{a}|400"
             })
-    void hostsAreTakenAsGoTakesThem(String host, int status) throws IOException {
+    void validatesHostHeaderLikeGo(String host, int status) throws IOException {
         assertThat(api.send("GET", "/v1/status/leader", "Host: " + host).status())
                 .isEqualTo(status);
     }
 
     @Test
-    void withoutAHostThereIsNoAnswer() throws IOException {
+    void rejectsRequestWithoutHostHeader() throws IOException {
         try (Wire wire = api.wire()) {
             wire.send("GET /v1/status/leader HTTP/1.1\r\n\r\n");
             assertThat(wire.response().status()).isEqualTo(400);
@@ -161,12 +161,12 @@ class DispatcherTest {
         "/v1/catalog/services?partition=other,400",
         "/v1/health/service/web?sg=group,400"
     })
-    void thereIsOneClusterAndOnePartition(String target, int status) throws IOException {
+    void rejectsPeersAndNonDefaultPartitions(String target, int status) throws IOException {
         assertThat(api.send("GET", target).status()).isEqualTo(status);
     }
 
     @Test
-    void largeAnswersAreCompressedForThoseWhoTakeIt() throws IOException {
+    void compressesLargeResponsesWhenGzipIsAccepted() throws IOException {
         api.servers.body = ("[\"" + "z".repeat(1396) + "\"]").getBytes(StandardCharsets.UTF_8);
         assertThat(api.servers.body).hasSize(1400);
         var zipped = api.send("GET", "/v1/catalog/nodes", "Accept-Encoding: deflate, gzip;q=0.5");
@@ -187,14 +187,14 @@ class DispatcherTest {
     }
 
     @Test
-    void longAnswersComeInChunks() throws IOException {
+    void usesChunkedEncodingForLargeResponses() throws IOException {
         try (Wire wire = api.wire()) {
             for (int length : new int[] {2047, 2048, 2049, 300_000}) {
                 api.servers.body = "z".repeat(length).getBytes(StandardCharsets.UTF_8);
                 wire.get("/v1/catalog/nodes");
-                var answer = wire.response();
-                assertThat(answer.body()).isEqualTo(api.servers.body);
-                assertThat(answer.header("Content-Length"))
+                var response = wire.response();
+                assertThat(response.body()).isEqualTo(api.servers.body);
+                assertThat(response.header("Content-Length"))
                         .isEqualTo(length > 2048 ? null : "" + length);
             }
             wire.send("GET /v1/catalog/nodes HTTP/1.0\r\n\r\n");
@@ -203,14 +203,14 @@ class DispatcherTest {
     }
 
     @Test
-    void blockedEndpointsAreForbidden() throws IOException {
-        var answer = api.send("GET", "/v1/agent/self");
-        assertThat(answer.status()).isEqualTo(403);
-        assertThat(answer.text()).isEqualTo("Endpoint is blocked by agent configuration");
+    void deniesBlockedEndpoints() throws IOException {
+        var response = api.send("GET", "/v1/agent/self");
+        assertThat(response.status()).isEqualTo(403);
+        assertThat(response.text()).isEqualTo("Endpoint is blocked by agent configuration");
     }
 
     @Test
-    void refusalsOfTheServersKeepTheirText() throws IOException {
+    void passesThroughServerErrors() throws IOException {
         api.servers.failure = ApiException.noLeader();
         var read = api.send("GET", "/v1/kv/x");
         assertThat(read.status()).isEqualTo(500);
@@ -231,7 +231,7 @@ class DispatcherTest {
      * response.
      */
     @Test
-    void errorsOfTheProcessAreAnswered() throws IOException {
+    void returns500WhenHandlerThrowsError() throws IOException {
         api.servers.content =
                 out -> {
                     throw new OutOfMemoryError("unable to create native thread");

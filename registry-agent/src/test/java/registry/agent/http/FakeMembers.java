@@ -16,7 +16,7 @@ import registry.api.Member;
 
 /** A fake membership for a cluster of one server. */
 final class FakeMembers implements Membership {
-    private static final Member ONE =
+    private static final Member SELF =
             new Member(
                     "n1",
                     "127.0.0.1",
@@ -42,7 +42,7 @@ final class FakeMembers implements Membership {
                     4);
 
     /** The report that every keyring operation returns. */
-    volatile KeyringReport keyrings =
+    volatile KeyringReport keyringReport =
             new KeyringReport(
                     1,
                     new TreeMap<>(),
@@ -50,18 +50,18 @@ final class FakeMembers implements Membership {
                     new TreeMap<>(Map.of("n1", "Keyring is empty (encryption not enabled)")));
 
     /** The keyring operations that were requested. */
-    final List<String> rounds = new CopyOnWriteArrayList<>();
+    final List<String> keyringRequests = new CopyOnWriteArrayList<>();
 
     private final UserEvents events = new UserEvents();
 
     @Override
     public List<Member> members() {
-        return List.of(ONE);
+        return List.of(SELF);
     }
 
     @Override
     public Member self() {
-        return ONE;
+        return SELF;
     }
 
     @Override
@@ -94,8 +94,8 @@ final class FakeMembers implements Membership {
 
     @Override
     public KeyringReport keyring(KeyringOp op, String key, boolean localOnly) {
-        rounds.add(op + " " + key + (localOnly ? " here" : ""));
-        return keyrings;
+        keyringRequests.add(op + " " + key + (localOnly ? " here" : ""));
+        return keyringReport;
     }
 
     @Override

@@ -26,16 +26,16 @@ final class FakeServers implements ServerClient {
     final AtomicLong index = new AtomicLong(7);
 
     /** The index that each pending blocking query waits on, by thread. */
-    final Map<Thread, Long> held = new ConcurrentHashMap<>();
+    final Map<Thread, Long> blocked = new ConcurrentHashMap<>();
 
-    final List<ServerRequest> asked = new CopyOnWriteArrayList<>();
-    final List<ServerRequest> called = new CopyOnWriteArrayList<>();
+    final List<ServerRequest> requests = new CopyOnWriteArrayList<>();
+    final List<ServerRequest> writes = new CopyOnWriteArrayList<>();
     final ConcurrentSkipListMap<String, byte[]> values = new ConcurrentSkipListMap<>();
     volatile byte[] body = "[]".getBytes(StandardCharsets.UTF_8);
     volatile StreamingBody content;
     volatile ApiException failure;
     volatile boolean recording = true;
-    volatile boolean hasAccessControl = true;
+    volatile boolean aclEnabled = true;
 
     /** Whether non-blocking reads must also wait. */
     volatile boolean busy;
@@ -43,14 +43,14 @@ final class FakeServers implements ServerClient {
     /** Increments the index and wakes all blocking queries. */
     synchronized void change() {
         long now = index.incrementAndGet();
-        held.values().removeIf(known -> known < now);
+        blocked.values().removeIf(minIndex -> minIndex < now);
         notifyAll();
     }
 
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
         if (recording) {
-            asked.add(request);
+            requests.add(request);
         }
         if (failure != null) {
             throw failure;
@@ -60,13 +60,13 @@ final class FakeServers implements ServerClient {
         }
         if (request.isWrite()) {
             if (recording) {
-                called.add(request);
+                writes.add(request);
             }
             values.put(request.name(), request.body());
             change();
             return ApiResponse.json(Json.write(true)).withIndex(0);
         }
-        if (!hasAccessControl && request.route() == AclEndpoint.GRANT) {
+        if (!aclEnabled && request.route() == AclEndpoint.GRANT) {
             throw new ApiException(ApiException.Kind.ACL_DISABLED, "ACL support disabled");
         }
         if (busy) {
@@ -77,15 +77,16 @@ final class FakeServers implements ServerClient {
         return reply(request);
     }
 
-    private synchronized void awaitChange(long known, Duration hold) throws InterruptedException {
-        long end = System.nanoTime() + hold.toNanos();
+    private synchronized void awaitChange(long minIndex, Duration timeout)
+            throws InterruptedException {
+        long deadlineNanos = System.nanoTime() + timeout.toNanos();
         try {
-            while (known >= index.get() && end - System.nanoTime() > 0) {
-                held.put(Thread.currentThread(), known);
-                TimeUnit.NANOSECONDS.timedWait(this, end - System.nanoTime());
+            while (minIndex >= index.get() && deadlineNanos - System.nanoTime() > 0) {
+                blocked.put(Thread.currentThread(), minIndex);
+                TimeUnit.NANOSECONDS.timedWait(this, deadlineNanos - System.nanoTime());
             }
         } finally {
-            held.remove(Thread.currentThread());
+            blocked.remove(Thread.currentThread());
         }
     }
 

@@ -11,7 +11,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Tests requests from the current Go client, which sends fields that Consul 1.9.8 rejects. */
 class GoClientTest {
     @Test
-    void everyBodyIsTaken() throws IOException {
+    void acceptsAllRecordedRequestBodies() throws IOException {
         String table;
         try (var in = GoClientTest.class.getResourceAsStream("go-client.txt")) {
             table = new String(in.readAllBytes(), UTF_8);
@@ -21,8 +21,10 @@ class GoClientTest {
                 if (!line.isEmpty() && !line.startsWith("#")) {
                     String[] parts = line.split(" ", 3);
                     byte[] body = parts.length == 3 ? parts[2].getBytes(UTF_8) : new byte[0];
-                    var answer = api.send(parts[0], parts[1], body);
-                    assertThat(answer.status()).as("%s\n%s", line, answer.text()).isEqualTo(200);
+                    var response = api.send(parts[0], parts[1], body);
+                    assertThat(response.status())
+                            .as("%s\n%s", line, response.text())
+                            .isEqualTo(200);
                 }
             }
         }
@@ -39,25 +41,26 @@ class GoClientTest {
                 "/v1/agent/service/register|{'Name':'a','Partition':'p'}|Partition is not supported, expected none: 'p'",
                 "/v1/agent/check/register|{'Name':'a','Interval':'1s','OSService':'w'}|OSService is not supported, expected none: 'w'"
             })
-    void whatCannotBeServedIsNamed(String path, String body, String fault) throws IOException {
+    void rejectsUnsupportedFieldsByName(String path, String body, String error) throws IOException {
         try (var api = TestApi.start()) {
-            var answer = api.send("PUT", path, body.replace('\'', '"').getBytes(UTF_8));
-            assertThat(answer.status()).isEqualTo(400);
-            assertThat(answer.text().replace('"', '\''))
-                    .isEqualTo("Request decode failed: " + fault);
+            var response = api.send("PUT", path, body.replace('\'', '"').getBytes(UTF_8));
+            assertThat(response.status()).isEqualTo(400);
+            assertThat(response.text().replace('"', '\''))
+                    .isEqualTo("Request decode failed: " + error);
         }
     }
 
     @Test
-    void placesOfAServiceAreKept() throws IOException {
-        String place = "\"SocketPath\":\"/run/a\",\"Locality\":{\"Region\":\"eu\",\"Zone\":\"a\"}";
-        byte[] body = ("{\"Name\":\"a\"," + place + "}").getBytes(UTF_8);
+    void storesSocketPathAndLocality() throws IOException {
+        String locationFields =
+                "\"SocketPath\":\"/run/a\",\"Locality\":{\"Region\":\"eu\",\"Zone\":\"a\"}";
+        byte[] body = ("{\"Name\":\"a\"," + locationFields + "}").getBytes(UTF_8);
         try (var api = TestApi.start()) {
             assertThat(api.send("PUT", "/v1/agent/service/register", body).status()).isEqualTo(200);
-            assertThat(api.send("GET", "/v1/agent/service/a").text()).contains(place);
-            assertThat(api.servers.called)
+            assertThat(api.send("GET", "/v1/agent/service/a").text()).contains(locationFields);
+            assertThat(api.servers.writes)
                     .extracting(call -> new String(call.body(), UTF_8))
-                    .anySatisfy(call -> assertThat(call).contains(place));
+                    .anySatisfy(call -> assertThat(call).contains(locationFields));
         }
     }
 
@@ -66,7 +69,7 @@ class GoClientTest {
      * catalog.
      */
     @Test
-    void settingsOfAMeshAreKept() throws IOException {
+    void storesProxySettings() throws IOException {
         String proxy = "{\"DestinationServiceName\":\"web\",\"LocalServicePort\":80}";
         String body =
                 "{\"Kind\":\"connect-proxy\",\"Name\":\"p\",\"Port\":1,\"Proxy\":" + proxy + "}";
@@ -75,7 +78,7 @@ class GoClientTest {
                     .isEqualTo(200);
             assertThat(api.send("GET", "/v1/agent/service/p").text())
                     .contains("\"Proxy\":" + proxy);
-            assertThat(api.servers.called)
+            assertThat(api.servers.writes)
                     .extracting(call -> new String(call.body(), UTF_8))
                     .anySatisfy(call ->
                             assertThat(call).contains("\"DestinationServiceName\":\"web\""));
@@ -92,7 +95,7 @@ class GoClientTest {
                 "{'Name':'','HTTP':'','Header':null,'Interval':0,'Timeout':0,'TTL':0,'TLSSkipVerify':false}",
                 "{'Interval':'','Timeout':'0s','ScriptArgs':[],'Namespace':''}"
             })
-    void anEmptyCheckIsNone(String check) throws IOException {
+    void ignoresEmptyCheck(String check) throws IOException {
         try (var api = TestApi.start()) {
             String body = "{'Name':'web','Check':" + check + "}";
             byte[] json = body.replace('\'', '"').getBytes(UTF_8);

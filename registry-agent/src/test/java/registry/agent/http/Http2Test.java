@@ -22,18 +22,18 @@ import registry.common.tls.TlsFiles;
 
 /** Tests the API over HTTP/2 with the JDK client, which multiplexes requests on one connection. */
 class Http2Test {
-    private static final String PARK = "/v1/catalog/nodes?wait=300s&index=7";
+    private static final String BLOCKING_QUERY = "/v1/catalog/nodes?wait=300s&index=7";
 
     private TestApi api;
     private HttpClient client;
 
-    private void start(String more) throws Exception {
+    private void start(String extraSettings) throws Exception {
         api =
                 TestApi.start(
                         """
                         {"ports": {"https": 1}, "cert_file": "%s", "key_file": "%s" %s}
                         """
-                                .formatted(file("server.pem"), file("server.key"), more));
+                                .formatted(file("server.pem"), file("server.key"), extraSettings));
         client =
                 HttpClient.newBuilder()
                         .version(HttpClient.Version.HTTP_2)
@@ -69,45 +69,45 @@ class Http2Test {
         return URI.create("https://localhost:" + api.http.securePort() + target);
     }
 
-    private List<CompletableFuture<HttpResponse<String>>> park(int count) {
-        var parked = new ArrayList<CompletableFuture<HttpResponse<String>>>();
+    private List<CompletableFuture<HttpResponse<String>>> startBlockingQueries(int count) {
+        var queries = new ArrayList<CompletableFuture<HttpResponse<String>>>();
         for (int n = 0; n < count; n++) {
-            parked.add(client.sendAsync(get(PARK), BodyHandlers.ofString()));
+            queries.add(client.sendAsync(get(BLOCKING_QUERY), BodyHandlers.ofString()));
         }
-        return parked;
+        return queries;
     }
 
-    private void awaitHeld(int count) {
-        await().atMost(60, SECONDS).until(() -> api.servers.held.size() == count);
+    private void awaitBlockedQueries(int count) {
+        await().atMost(60, SECONDS).until(() -> api.servers.blocked.size() == count);
     }
 
     /** Exceeds Jetty's default limits for both concurrent streams and cancellations. */
     @Test
-    void aClientThatCancelsManyQueriesKeepsTheOthers() throws Exception {
+    void keepsConnectionWhenManyQueriesAreCanceled() throws Exception {
         start("");
-        var staying = park(1).getFirst();
-        var leaving = park(400);
-        awaitHeld(401);
+        var staying = startBlockingQueries(1).getFirst();
+        var leaving = startBlockingQueries(400);
+        awaitBlockedQueries(401);
         leaving.forEach(query -> query.cancel(true));
-        awaitHeld(1);
+        awaitBlockedQueries(1);
         api.servers.change();
-        HttpResponse<String> answer = staying.get(60, SECONDS);
-        assertThat(answer.headers().firstValue("X-Consul-Index")).hasValue("8");
+        HttpResponse<String> response = staying.get(60, SECONDS);
+        assertThat(response.headers().firstValue("X-Consul-Index")).hasValue("8");
         assertThat(client.send(get("/v1/kv/none"), BodyHandlers.ofString()).statusCode())
                 .isEqualTo(404);
     }
 
     @Test
-    void aClosedConnectionFreesItsQueries() throws Exception {
+    void cancelsQueriesWhenConnectionCloses() throws Exception {
         start("");
-        park(50);
-        awaitHeld(50);
+        startBlockingQueries(50);
+        awaitBlockedQueries(50);
         client.shutdownNow();
-        awaitHeld(0);
+        awaitBlockedQueries(0);
     }
 
     @Test
-    void bodiesNeedNoLength() throws Exception {
+    void acceptsBodyWithoutContentLength() throws Exception {
         start("");
         var body = new byte[100_000];
         HttpRequest put =
@@ -121,19 +121,19 @@ class Http2Test {
     }
 
     @Test
-    void requestsOfAClientAreLimitedLikeConnections() throws Exception {
+    void countsStreamsTowardConnectionLimit() throws Exception {
         start(", \"limits\": {\"http_max_conns_per_client\": 10}");
-        var parked = park(14);
-        awaitHeld(10);
+        var queries = startBlockingQueries(14);
+        awaitBlockedQueries(10);
         await().atMost(60, SECONDS)
-                .until(() -> parked.stream().filter(CompletableFuture::isDone).count() == 4);
-        for (var query : parked) {
+                .until(() -> queries.stream().filter(CompletableFuture::isDone).count() == 4);
+        for (var query : queries) {
             if (query.isDone()) {
                 assertThat(query.get().statusCode()).isEqualTo(429);
             }
         }
-        parked.forEach(query -> query.cancel(true));
-        awaitHeld(0);
+        queries.forEach(query -> query.cancel(true));
+        awaitBlockedQueries(0);
         await().atMost(60, SECONDS)
                 .until(() ->
                         client.send(get("/v1/kv/none"), BodyHandlers.ofString()).statusCode()
@@ -141,7 +141,7 @@ class Http2Test {
     }
 
     @Test
-    void theLogEndsWithItsClient() throws Exception {
+    void endsLogStreamWhenClientCloses() throws Exception {
         start("");
         HttpResponse<InputStream> log =
                 client.send(get("/v1/agent/monitor"), BodyHandlers.ofInputStream());
@@ -152,7 +152,7 @@ class Http2Test {
     }
 
     @Test
-    void aPageOfTheAgentItselfMayAsk() throws Exception {
+    void acceptsSameOriginWrite() throws Exception {
         start("");
         String origin = "https://localhost:" + api.http.securePort();
         HttpRequest write =

@@ -15,19 +15,19 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests which {@code Host} values are accepted from which kinds of client. */
 class HttpAccessRulesTest {
     private static final String BROWSER = "Mozilla/5.0 (X11; Linux x86_64) Chrome/156.0.0.0";
-    private static final InetAddress HERE = InetAddress.getLoopbackAddress();
-    private static final InetAddress ELSEWHERE = InetAddress.ofLiteral("10.0.0.9");
+    private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
+    private static final InetAddress REMOTE = InetAddress.ofLiteral("10.0.0.9");
 
-    private final HttpAccessRules guards =
+    private final HttpAccessRules rules =
             new HttpAccessRules(
                     TestApi.config(
                             """
                             {"http_config": {"allowed_hosts": ["Registry.Example.org."]}, "alt_domain": "alt"}
                             """));
 
-    private boolean reads(String host, InetAddress client, String agent) {
-        var headers = Map.of("Host", host, "User-Agent", agent);
-        return guards.hostError(client, headers::get) == null;
+    private boolean isAccepted(String host, InetAddress client, String userAgent) {
+        var headers = Map.of("Host", host, "User-Agent", userAgent);
+        return rules.hostError(client, headers::get) == null;
     }
 
     @ParameterizedTest
@@ -54,10 +54,10 @@ class HttpAccessRulesTest {
                 "registry.example.org",
                 "REGISTRY.example.org.:443"
             })
-    void everybodyMayAskByNamesOfTheAgent(String host) {
-        assertThat(reads(host, HERE, BROWSER)).isTrue();
-        assertThat(reads(host, HERE, "curl/8.5.0")).isTrue();
-        assertThat(reads(host, ELSEWHERE, BROWSER)).isTrue();
+    void acceptsAgentNamesFromAllClients(String host) {
+        assertThat(isAccepted(host, LOOPBACK, BROWSER)).isTrue();
+        assertThat(isAccepted(host, LOOPBACK, "curl/8.5.0")).isTrue();
+        assertThat(isAccepted(host, REMOTE, BROWSER)).isTrue();
     }
 
     @ParameterizedTest
@@ -73,21 +73,21 @@ class HttpAccessRulesTest {
                 "sub.registry.example.org",
                 "registry.example.org.evil"
             })
-    void onThisMachineNobodyMayAskByANameOfSomebodyElse(String host) {
-        assertThat(reads(host, HERE, BROWSER)).isFalse();
-        assertThat(reads(host, HERE, "curl/8.5.0")).isFalse();
-        assertThat(reads(host, ELSEWHERE, BROWSER)).isFalse();
-        assertThat(reads(host, ELSEWHERE, "curl/8.5.0")).isTrue();
-        assertThat(reads(host, null, "curl/8.5.0")).isTrue();
+    void rejectsForeignNamesFromBrowsersAndLoopback(String host) {
+        assertThat(isAccepted(host, LOOPBACK, BROWSER)).isFalse();
+        assertThat(isAccepted(host, LOOPBACK, "curl/8.5.0")).isFalse();
+        assertThat(isAccepted(host, REMOTE, BROWSER)).isFalse();
+        assertThat(isAccepted(host, REMOTE, "curl/8.5.0")).isTrue();
+        assertThat(isAccepted(host, null, "curl/8.5.0")).isTrue();
     }
 
     /** The User-Agent header is not enough, because Firefox lets a page override it. */
     @Test
-    void browsersAreKnownByWhatAPageCannotLeaveOut() {
+    void detectsBrowsersByMandatoryHeaders() {
         var page = new HashMap<>(Map.of("Host", "rebound.example", "Accept-Language", ""));
-        assertThat(guards.hostError(ELSEWHERE, page::get)).isNotNull();
+        assertThat(rules.hostError(REMOTE, page::get)).isNotNull();
         page.put("Sec-Fetch-Mode", "cors");
-        assertThat(guards.hostError(ELSEWHERE, page::get)).as("fetch() in Node.js").isNull();
+        assertThat(rules.hostError(REMOTE, page::get)).as("fetch() in Node.js").isNull();
     }
 
     /** Sidecars and Docker Desktop proxy requests from a loopback address. */
@@ -99,9 +99,9 @@ class HttpAccessRulesTest {
                 "consul-server.infra.svc:8500",
                 "consul-server.infra.svc.cluster.local:8500"
             })
-    void programsMayAskByNamesThatOnlyTheirContainersKnow(String host) {
-        assertThat(reads(host, HERE, "Consul-Client/1.0")).isTrue();
-        assertThat(reads(host, HERE, BROWSER)).isFalse();
+    void acceptsPrivateNamesFromNonBrowsers(String host) {
+        assertThat(isAccepted(host, LOOPBACK, "Consul-Client/1.0")).isTrue();
+        assertThat(isAccepted(host, LOOPBACK, BROWSER)).isFalse();
     }
 
     @ParameterizedTest
@@ -111,30 +111,30 @@ class HttpAccessRulesTest {
                 "Mozilla/5.0 (Windows NT 10.0; Microsoft Windows 10.0.20348; en-US) PowerShell/7.4.6"
             })
     void treatsPowerShellLikeOtherPrograms(String userAgent) {
-        assertThat(reads("consul:8500", HERE, userAgent)).isTrue();
-        assertThat(reads("consul.example.com", ELSEWHERE, userAgent)).isTrue();
-        assertThat(reads("rebound.example", HERE, userAgent)).isFalse();
+        assertThat(isAccepted("consul:8500", LOOPBACK, userAgent)).isTrue();
+        assertThat(isAccepted("consul.example.com", REMOTE, userAgent)).isTrue();
+        assertThat(isAccepted("rebound.example", LOOPBACK, userAgent)).isFalse();
         var spoofingPage =
                 Map.of("Host", "consul", "User-Agent", userAgent, "Accept-Language", "en");
-        assertThat(guards.hostError(HERE, spoofingPage::get)).isNotNull();
+        assertThat(rules.hostError(LOOPBACK, spoofingPage::get)).isNotNull();
     }
 
     @Test
-    void namesOfTheMachineAreItsOwn() throws IOException {
+    void acceptsLocalHostname() throws IOException {
         String name = Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
-        assertThat(reads(name + ":8500", HERE, BROWSER)).isTrue();
+        assertThat(isAccepted(name + ":8500", LOOPBACK, BROWSER)).isTrue();
     }
 
     @Test
-    void whatAPageSaysOfItsHostCountsForNothing() {
+    void ignoresForwardedHostHeader() {
         var headers = Map.of("Host", "rebound.example", "X-Forwarded-Host", "localhost");
-        assertThat(guards.hostError(HERE, headers::get))
+        assertThat(rules.hostError(LOOPBACK, headers::get))
                 .isEqualTo(
                         "Host \"rebound.example\" is not allowed; to allow it, add it to http_config.allowed_hosts");
     }
 
     @Test
-    void anOldRequestWithoutHostIsAnswered() throws IOException {
+    void acceptsHttp10RequestWithoutHost() throws IOException {
         try (var api = TestApi.start();
                 Wire wire = api.wire()) {
             wire.send("GET /v1/status/leader HTTP/1.0\r\n\r\n");

@@ -33,7 +33,7 @@ import registry.common.tls.TlsFiles;
 
 /** Tests the API over TLS, with {@link RegistryClient} and with raw sockets. */
 class HttpsTest {
-    private static final String PARK = "/v1/catalog/nodes?wait=300s&index=7";
+    private static final String BLOCKING_QUERY = "/v1/catalog/nodes?wait=300s&index=7";
     private static final ClientTls.Options OPTIONS =
             new ClientTls.Options("-ca-file", "-client-cert", "-client-key", "-tls-server-name");
 
@@ -59,13 +59,15 @@ class HttpsTest {
      *
      * @param server the name of the server certificate, or empty for none
      */
-    private void start(String server, String more) throws IOException {
-        String own =
+    private void start(String server, String extraSettings) throws IOException {
+        String certificateSettings =
                 server.isEmpty()
                         ? ""
                         : "\"cert_file\": \"%s\", \"key_file\": \"%s\","
                                 .formatted(file(server + ".pem"), file(server + ".key"));
-        startWith(own + "\"ca_file\": \"%s\" %s".formatted(file("ca.pem"), more));
+        startWith(
+                certificateSettings
+                        + "\"ca_file\": \"%s\" %s".formatted(file("ca.pem"), extraSettings));
     }
 
     private void startWith(String settings) throws IOException {
@@ -112,13 +114,13 @@ class HttpsTest {
     }
 
     @Test
-    void aClientWithTheRightCertificateIsAnswered() throws Exception {
+    void acceptsValidClientCertificate() throws Exception {
         start("server", ", \"verify_incoming_https\": true");
         assertThat(get(client(tls("ca", "client", ""))).status()).isEqualTo(200);
         assertThat(get(client(tls("ca", "client", "localhost"))).status()).isEqualTo(200);
-        try (var keeping = new RegistryClient(agent(), null, tls("ca", "client", ""))) {
+        try (var persistent = new RegistryClient(agent(), null, tls("ca", "client", ""))) {
             for (int n = 0; n < 3; n++) {
-                assertThat(get(keeping).status()).isEqualTo(200);
+                assertThat(get(persistent).status()).isEqualTo(200);
             }
         }
     }
@@ -146,7 +148,7 @@ class HttpsTest {
                 "server    ~ ca       ~ stranger ~   ~ .*the agent (refuses|may refuse) the certificate in -client-cert: .*stranger.pem.*",
                 "server    ~ ca       ~ expired  ~   ~ -client-cert: .*expired.pem: the certificate expired at .*"
             })
-    void aFailedHandshakeIsExplained(
+    void explainsFailedHandshake(
             String server, String ca, String client, String serverName, String message)
             throws Exception {
         start(text(server), ", \"verify_incoming_https\": true");
@@ -161,7 +163,7 @@ class HttpsTest {
     }
 
     @Test
-    void schemesThatAreMixedUpAreNamed() throws Exception {
+    void reportsSchemeMismatch() throws Exception {
         start("server", "");
         assertThatThrownBy(() ->
                         get(client("https://localhost:" + api.http.port(), tls("ca", "", ""))))
@@ -173,7 +175,7 @@ class HttpsTest {
     }
 
     @Test
-    void protocolsAreNegotiated() throws Exception {
+    void negotiatesProtocolWithAlpn() throws Exception {
         start("server", "");
         for (String offered : new String[] {"h2", "http/1.1", "http/1.0", ""}) {
             var plain = new Socket(InetAddress.getLoopbackAddress(), api.http.securePort());
@@ -190,22 +192,22 @@ class HttpsTest {
     }
 
     @Test
-    void parkedQueriesAreAnsweredAndForgottenWhenTheirClientHangsUp() throws Exception {
+    void cancelsBlockingQueriesOnDisconnect() throws Exception {
         start("server", "");
         ClientTls tls = tls("ca", "", "");
         try (Wire staying = wire(tls)) {
             var leaving = new ArrayList<Wire>();
-            staying.get(PARK);
+            staying.get(BLOCKING_QUERY);
             for (int n = 0; n < 20; n++) {
                 Wire wire = wire(tls);
                 leaving.add(wire);
-                wire.get(PARK);
+                wire.get(BLOCKING_QUERY);
             }
-            await().atMost(30, SECONDS).until(() -> api.servers.held.size() == 21);
+            await().atMost(30, SECONDS).until(() -> api.servers.blocked.size() == 21);
             for (Wire wire : leaving) {
                 wire.close();
             }
-            await().atMost(30, SECONDS).until(() -> api.servers.held.size() == 1);
+            await().atMost(30, SECONDS).until(() -> api.servers.blocked.size() == 1);
             api.servers.change();
             assertThat(staying.response().header("X-Consul-Index")).isEqualTo("8");
             staying.get("/v1/kv/none");
@@ -214,7 +216,7 @@ class HttpsTest {
     }
 
     @Test
-    void aNewCertificateIsTakenAtAReloadAndABadOneIsNot(@TempDir Path dir) throws Exception {
+    void reloadsValidCertificateAndIgnoresInvalidOne(@TempDir Path dir) throws Exception {
         Path certificate = dir.resolve("cert.pem");
         Path key = dir.resolve("key.pem");
         copy("server", certificate, key);
@@ -240,30 +242,30 @@ class HttpsTest {
         }
     }
 
-    private static void copy(String who, Path certificate, Path key) throws IOException {
-        Files.copy(file(who + ".pem"), certificate, StandardCopyOption.REPLACE_EXISTING);
-        Files.copy(file(who + ".key"), key, StandardCopyOption.REPLACE_EXISTING);
+    private static void copy(String name, Path certificate, Path key) throws IOException {
+        Files.copy(file(name + ".pem"), certificate, StandardCopyOption.REPLACE_EXISTING);
+        Files.copy(file(name + ".key"), key, StandardCopyOption.REPLACE_EXISTING);
     }
 
     private String subject(ClientTls tls) throws IOException {
         try (Wire wire = wire(tls)) {
             wire.get("/v1/kv/none");
             assertThat(wire.response().status()).isEqualTo(404);
-            var shown =
+            var presented =
                     (X509Certificate)
                             ((SSLSocket) wire.socket).getSession().getPeerCertificates()[0];
-            return shown.getSubjectX500Principal().getName();
+            return presented.getSubjectX500Principal().getName();
         }
     }
 
     @Test
-    void aConnectionWithoutAHandshakeEnds() throws Exception {
+    void closesConnectionAfterHandshakeTimeout() throws Exception {
         start("server", ", \"limits\": {\"https_handshake_timeout\": \"2s\"}");
         // Retry, because a handshake can exceed the timeout on a busy machine.
         try (Wire established =
                         await().atMost(60, SECONDS)
                                 .ignoreExceptions()
-                                .until(this::answered, Objects::nonNull);
+                                .until(this::establishConnection, Objects::nonNull);
                 var silent = new Wire(api.http.securePort())) {
             assertThat(silent.isClosed()).isTrue();
             established.get("/v1/kv/none");
@@ -271,7 +273,7 @@ class HttpsTest {
         }
     }
 
-    private Wire answered() throws IOException {
+    private Wire establishConnection() throws IOException {
         Wire wire = wire(tls("ca", "", ""));
         wire.get("/v1/kv/none");
         assertThat(wire.response().status()).isEqualTo(404);
@@ -279,7 +281,7 @@ class HttpsTest {
     }
 
     @Test
-    void filesThatCanNotBeUsedStopTheStart() {
+    void failsToStartWithInvalidKeyFile() {
         String certificate = "\"cert_file\": \"" + file("server.pem") + "\", ";
         assertThatThrownBy(() -> startWith(certificate + "\"key_file\": \"/none\""))
                 .hasMessage("key_file: can't read /none: no such file or directory");

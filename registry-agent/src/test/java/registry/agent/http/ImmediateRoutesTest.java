@@ -29,7 +29,7 @@ import registry.server.config.AclConfig;
 
 /** Tests the reads that a server handles on a selector thread, where blocking is not allowed. */
 class ImmediateRoutesTest {
-    private static final List<String> WAITING =
+    private static final List<String> BLOCKING_EVENTS =
             List.of(
                     "jdk.ThreadPark",
                     "jdk.ThreadSleep",
@@ -46,7 +46,7 @@ class ImmediateRoutesTest {
 
     /** Uses Java Flight Recorder to detect any blocking on the calling thread. */
     @Test
-    void theirHandlersNeverWait() throws Exception {
+    void inMemoryReadsNeverBlock() throws Exception {
         try (var single = new SingleServer(dir, NODE, AclConfig.OFF);
                 var api = new TestApi(TestApi.config("{}"), single.server);
                 var recording = new Recording()) {
@@ -56,7 +56,7 @@ class ImmediateRoutesTest {
                 if (route.is(RouteFlag.READ)) {
                     // A local permission check could block on an RPC to resolve the token.
                     assertThat(route.need()).isSameAs(RequiredPermission.SERVERS);
-                    ApiRequest request = to(route);
+                    ApiRequest request = requestFor(route);
                     if (isInMemory(route, request)) {
                         requests.put(route, request);
                     }
@@ -65,7 +65,7 @@ class ImmediateRoutesTest {
             assertThat(requests.keySet())
                     .extracting(Route::path)
                     .contains("/v1/health/service/", "/v1/kv/");
-            WAITING.forEach(event -> recording.enable(event).withThreshold(Duration.ZERO));
+            BLOCKING_EVENTS.forEach(event -> recording.enable(event).withThreshold(Duration.ZERO));
             recording.start();
             for (Route route : requests.keySet()) {
                 assertThat(route.handler().now(requests.get(route))).isNotNull();
@@ -88,7 +88,7 @@ class ImmediateRoutesTest {
     }
 
     /** Returns a request for a resource that does not exist. */
-    private static ApiRequest to(Route route) {
+    private static ApiRequest requestFor(Route route) {
         return new ApiRequest(
                 route.method(),
                 route.path() + "x",
@@ -106,13 +106,13 @@ class ImmediateRoutesTest {
     private List<RecordedEvent> waits(Recording recording) throws IOException {
         Path file = dir.resolve("waits.jfr");
         recording.dump(file);
-        var own = new ArrayList<RecordedEvent>();
+        var events = new ArrayList<RecordedEvent>();
         for (RecordedEvent event : RecordingFile.readAllEvents(file)) {
             if (event.getThread() != null
                     && event.getThread().getJavaThreadId() == Thread.currentThread().threadId()) {
-                own.add(event);
+                events.add(event);
             }
         }
-        return own;
+        return events;
     }
 }

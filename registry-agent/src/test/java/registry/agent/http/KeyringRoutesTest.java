@@ -30,8 +30,8 @@ class KeyringRoutesTest {
     }
 
     @Test
-    void keysAreCountedByPool() throws IOException {
-        api.members.keyrings =
+    void listsKeyCountsByPool() throws IOException {
+        api.members.keyringReport =
                 new KeyringReport(
                         3,
                         new TreeMap<>(Map.of(KEY, 3)),
@@ -46,19 +46,19 @@ class KeyringRoutesTest {
                                 """
                                         .formatted(KEY)
                                         .getBytes(UTF_8)));
-        assertThat(api.members.rounds).containsExactly("LIST  here");
+        assertThat(api.members.keyringRequests).containsExactly("LIST  here");
     }
 
     @ParameterizedTest
     @CsvSource({"POST, INSTALL", "PUT, USE", "DELETE, REMOVE"})
-    void eachMethodDoesItsWork(String method, String op) throws IOException {
-        api.members.keyrings =
+    void mapsHttpMethodToKeyringOperation(String method, String op) throws IOException {
+        api.members.keyringReport =
                 new KeyringReport(1, new TreeMap<>(), new TreeMap<>(), new TreeMap<>());
         byte[] body = "{\"Key\": \"%s\"}".formatted(KEY).getBytes(UTF_8);
-        var answer = api.send(method, PATH, body);
-        assertThat(answer.status()).as(answer.text()).isEqualTo(200);
-        assertThat(answer.body()).isEmpty();
-        assertThat(api.members.rounds).containsExactly(op + " " + KEY);
+        var response = api.send(method, PATH, body);
+        assertThat(response.status()).as(response.text()).isEqualTo(200);
+        assertThat(response.body()).isEmpty();
+        assertThat(api.members.keyringRequests).containsExactly(op + " " + KEY);
     }
 
     @ParameterizedTest
@@ -68,9 +68,9 @@ class KeyringRoutesTest {
                 "?relay-factor=9 | Bad request: Invalid relay-factor: \"9\", expected 0 to 5",
                 "?local-only=x | Bad request: Invalid local-only: \"x\", expected true or false"
             })
-    void faultsInTheQuestionAreTold(String query, String text) throws IOException {
-        var answer = api.send("GET", PATH + query);
-        assertThat(answer.status()).isEqualTo(400);
-        assertThat(answer.text()).isEqualTo(text);
+    void rejectsInvalidParameters(String query, String text) throws IOException {
+        var response = api.send("GET", PATH + query);
+        assertThat(response.status()).isEqualTo(400);
+        assertThat(response.text()).isEqualTo(text);
     }
 }

@@ -29,23 +29,23 @@ class LimitsTest {
      * Regression test: without the header, clients reused a connection that the server had closed.
      */
     @Test
-    void aHeadThatIsNoHttpIsToldThatItsConnectionEnds() throws IOException {
-        var answer = api.send("GET", "/v1/kv/a%00b");
-        assertThat(answer.status()).isEqualTo(400);
-        assertThat(answer.header("Connection")).isEqualTo("close");
+    void sendsConnectionCloseForMalformedRequest() throws IOException {
+        var response = api.send("GET", "/v1/kv/a%00b");
+        assertThat(response.status()).isEqualTo(400);
+        assertThat(response.header("Connection")).isEqualTo("close");
     }
 
     @Test
-    void aUrlMayHaveAThousandParameters() throws IOException {
+    void limitsQueryTo1000Parameters() throws IOException {
         assertThat(api.send("GET", "/v1/status/leader?" + "a&".repeat(1_000)).status())
                 .isEqualTo(200);
-        var answer = api.send("GET", "/v1/status/leader?" + "a&".repeat(1_001));
-        assertThat(answer.status()).isEqualTo(400);
-        assertThat(answer.text()).isEqualTo("A URL may have at most 1000 parameters");
+        var response = api.send("GET", "/v1/status/leader?" + "a&".repeat(1_001));
+        assertThat(response.status()).isEqualTo(400);
+        assertThat(response.text()).isEqualTo("A URL may have at most 1000 parameters");
     }
 
     @Test
-    void valuesMayComeInChunks() throws IOException {
+    void acceptsChunkedBody() throws IOException {
         try (Wire wire = api.wire()) {
             wire.send(
                     "PUT /v1/kv/c HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n");
@@ -60,16 +60,16 @@ class LimitsTest {
     }
 
     @Test
-    void documentsMayBeTwoMebibytes() throws IOException {
-        var answer = api.send("PUT", "/v1/catalog/register", new byte[(2 << 20) + 1]);
-        assertThat(answer.status()).isEqualTo(413);
-        assertThat(answer.text()).contains("max size: 2097152 bytes");
-        assertThat(api.servers.called).isEmpty();
+    void rejectsJsonBodyOverTwoMebibytes() throws IOException {
+        var response = api.send("PUT", "/v1/catalog/register", new byte[(2 << 20) + 1]);
+        assertThat(response.status()).isEqualTo(413);
+        assertThat(response.text()).contains("max size: 2097152 bytes");
+        assertThat(api.servers.writes).isEmpty();
     }
 
     /** Regression test: the server closed the connection before the client had sent the body. */
     @Test
-    void whoIsRefusedMaySendTheBodyLater() throws IOException {
+    void drainsBodyOfRejectedRequest() throws IOException {
         try (Wire wire = api.wire()) {
             for (int n = 0; n < 2; n++) {
                 wire.send("PUT /v1/none HTTP/1.1\r\nHost: localhost\r\nContent-Length: 4\r\n\r\n");
@@ -84,7 +84,7 @@ class LimitsTest {
     }
 
     @Test
-    void aHopelessBodyIsNotEvenRead() throws IOException {
+    void rejectsOversizedBodyWithoutReadingIt() throws IOException {
         try (Wire wire = api.wire()) {
             wire.send(
                     "PUT /v1/kv/x HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000000000\r\n\r\n");
@@ -98,7 +98,7 @@ class LimitsTest {
     }
 
     @Test
-    void clientsThatAskBeforeTheySendAreTold() throws IOException {
+    void supportsExpectContinue() throws IOException {
         try (Wire wire = api.wire()) {
             wire.send(
                     "PUT /v1/kv/x HTTP/1.1\r\nHost: localhost\r\nContent-Length: 3\r\nExpect: 100-continue\r\n\r\n");
@@ -108,15 +108,16 @@ class LimitsTest {
     }
 
     @Test
-    void deepDocumentsAreRefused() throws IOException {
+    void rejectsDeeplyNestedJson() throws IOException {
         String deep = "{\"Node\":" + "[".repeat(100_000) + "]".repeat(100_000) + "}";
-        var answer = api.send("PUT", "/v1/catalog/register", deep.getBytes(StandardCharsets.UTF_8));
-        assertThat(answer.status()).isEqualTo(400);
-        assertThat(answer.text()).startsWith("Request decode failed: ");
+        var response =
+                api.send("PUT", "/v1/catalog/register", deep.getBytes(StandardCharsets.UTF_8));
+        assertThat(response.status()).isEqualTo(400);
+        assertThat(response.text()).startsWith("Request decode failed: ");
     }
 
     @Test
-    void aCompressedValueIsKeptAsItCame() throws IOException {
+    void doesNotDecompressRequestBodies() throws IOException {
         byte[] value = {0x1f, (byte) 0x8b, 8, 0, 1};
         assertThat(api.send("PUT", "/v1/kv/x", value, "Content-Encoding: gzip").text())
                 .isEqualTo("true");
@@ -128,7 +129,7 @@ class LimitsTest {
     }
 
     @Test
-    void headsMayHaveAMebibyte() throws IOException {
+    void limitsHeadersToOneMebibyte() throws IOException {
         String large = "x".repeat(1_000_000);
         assertThat(api.send("GET", "/v1/kv/x", "Cookie: session=" + large).status()).isEqualTo(404);
         assertThat(api.send("GET", "/v1/kv/x", "Cookie: " + large + large).status()).isEqualTo(431);
@@ -153,25 +154,25 @@ class LimitsTest {
     }
 
     @Test
-    void unfinishedLargeHeadsEndBeforeTheMemoryDoes() throws IOException {
+    void rejectsLargeHeadersWhenQuotaIsExhausted() throws IOException {
         String large = "GET /v1/kv/x HTTP/1.1\r\nHost: localhost\r\nX: " + "x".repeat(1_000_000);
-        long room = Runtime.getRuntime().maxMemory() / 32 / 4_000_000;
+        long capacity = Runtime.getRuntime().maxMemory() / 32 / 4_000_000;
         var wires = new ArrayList<Wire>();
-        int refused = 0;
+        int status = 0;
         try (var many = TestApi.start("{\"limits\": {\"http_max_conns_per_client\": 1000}}")) {
-            for (int n = 0; n < 2 * room + 9 && refused == 0; n++) {
+            for (int n = 0; n < 2 * capacity + 9 && status == 0; n++) {
                 Wire wire = many.wire();
                 wires.add(wire);
                 wire.send(large);
                 // A request within the quota gets no response, because its headers are incomplete.
                 wire.socket.setSoTimeout(200);
                 try {
-                    refused = wire.response().status();
-                } catch (SocketTimeoutException held) {
-                    assertThat(refused).isZero();
+                    status = wire.response().status();
+                } catch (SocketTimeoutException timeout) {
+                    assertThat(status).isZero();
                 }
             }
-            assertThat(refused).isEqualTo(503);
+            assertThat(status).isEqualTo(503);
             assertThat(many.send("GET", "/v1/kv/x").status()).isEqualTo(404);
             for (Wire wire : wires) {
                 wire.close();
@@ -184,7 +185,7 @@ class LimitsTest {
     }
 
     @Test
-    void whatIsNotHttpIsRefused() throws IOException {
+    void rejectsMalformedHttp() throws IOException {
         for (String bytes :
                 List.of(
                         "\0\1\2\r\n\r\n",
@@ -208,7 +209,7 @@ class LimitsTest {
     }
 
     @Test
-    void slowSendersHoldNobodyUp() throws IOException {
+    void slowUploadDoesNotBlockOtherRequests() throws IOException {
         try (Wire slow = api.wire()) {
             slow.send("PUT /v1/kv/slow HTTP/1.1\r\nHost: localhost\r\nContent-Length: 4\r\n\r\na");
             for (char c : "bcd".toCharArray()) {
@@ -216,13 +217,13 @@ class LimitsTest {
                 slow.send(String.valueOf(c));
             }
             assertThat(slow.response().text()).isEqualTo("true");
-            assertThat(api.servers.called.getFirst().body()).hasSize(4);
+            assertThat(api.servers.writes.getFirst().body()).hasSize(4);
         }
     }
 
     /** The client must not have to upload the body before it learns that its token is unknown. */
     @Test
-    void anUnknownTokenIsRefusedBeforeALargeBodyIsRead() throws IOException {
+    void deniesUnknownTokenBeforeReadingLargeBody() throws IOException {
         try (var guarded = TestApi.start("{\"acl\": {\"enabled\": true}}")) {
             guarded.servers.failure =
                     new ApiException(ApiException.Kind.FORBIDDEN, "ACL not found");
@@ -231,12 +232,12 @@ class LimitsTest {
                         "PUT /v1/kv/x HTTP/1.1\r\nHost: x\r\nX-Consul-Token: no\r\nContent-Length: 400000\r\n\r\n");
                 assertThat(wire.response().status()).isEqualTo(403);
             }
-            assertThat(guarded.servers.called).isEmpty();
+            assertThat(guarded.servers.writes).isEmpty();
         }
     }
 
     @Test
-    void oneConnectionTooManyIsToldWhichKeyToRaise() throws IOException {
+    void namesSettingWhenConnectionLimitIsExceeded() throws IOException {
         var wires = new ArrayList<Wire>();
         for (int n = 0; n < 20; n++) {
             Wire wire = api.wire();
@@ -244,9 +245,9 @@ class LimitsTest {
             wire.get("/v1/kv/none");
             assertThat(wire.response().status()).isEqualTo(404);
         }
-        var answer = api.send("GET", "/v1/kv/none");
-        assertThat(answer.status()).isEqualTo(429);
-        assertThat(answer.text()).contains("limits.http_max_conns_per_client");
+        var response = api.send("GET", "/v1/kv/none");
+        assertThat(response.status()).isEqualTo(429);
+        assertThat(response.text()).contains("limits.http_max_conns_per_client");
         for (Wire wire : wires) {
             wire.close();
         }
@@ -256,7 +257,7 @@ class LimitsTest {
     }
 
     @Test
-    void foreignPagesMayNotWrite() throws IOException {
+    void deniesCrossSiteWrites() throws IOException {
         byte[] body = {1};
         assertThat(api.send("PUT", "/v1/kv/x", body, "Host: 127.0.0.1:8500").status())
                 .isEqualTo(200);
@@ -292,12 +293,12 @@ class LimitsTest {
     }
 
     @Test
-    void writesMayBeKeptToSomeNetworks() throws IOException {
+    void restrictsWritesToAllowedNetworks() throws IOException {
         try (var guarded =
                 TestApi.start("{\"http_config\": {\"allow_write_http_from\": [\"10.0.0.0/8\"]}}")) {
-            var answer = guarded.send("PUT", "/v1/kv/x", new byte[] {1});
-            assertThat(answer.status()).isEqualTo(403);
-            assertThat(answer.text()).isEqualTo("Access is restricted");
+            var response = guarded.send("PUT", "/v1/kv/x", new byte[] {1});
+            assertThat(response.status()).isEqualTo(403);
+            assertThat(response.text()).isEqualTo("Access is restricted");
             assertThat(guarded.send("GET", "/v1/kv/x").status()).isEqualTo(404);
         }
         try (var open =
@@ -308,7 +309,7 @@ class LimitsTest {
     }
 
     @Test
-    void aTakenPortIsNamed() throws IOException {
+    void reportsAddressWhenPortIsInUse() throws IOException {
         var config =
                 TestConfigs.with(
                         TestApi.config("{}"),

@@ -28,11 +28,11 @@ class MonitorTest {
     }
 
     @Test
-    void linesComeAsTheyAreLogged() throws IOException {
+    void streamsLinesAsTheyAreLogged() throws IOException {
         try (Wire wire = api.wire()) {
             wire.get(MONITOR);
             // The headers must arrive before the first log line.
-            Wire.Response head = wire.head();
+            Wire.Response head = wire.readHeaders();
             assertThat(head.status()).isEqualTo(200);
             assertThat(head.header("Content-Type")).isEqualTo("text/plain; charset=utf-8");
             assertThat(api.control).containsExactly("log info");
@@ -46,10 +46,10 @@ class MonitorTest {
     }
 
     @Test
-    void levelAndFormAreTheClients() throws IOException {
+    void usesRequestedLevelAndFormat() throws IOException {
         try (Wire wire = api.wire()) {
             wire.get(MONITOR + "?loglevel=DEBUG&logjson");
-            assertThat(wire.head().status()).isEqualTo(200);
+            assertThat(wire.readHeaders().status()).isEqualTo(200);
             assertThat(api.control).containsExactly("log DEBUG json");
         }
         Wire.Response unknown = api.send("GET", MONITOR + "?loglevel=xyz");
@@ -58,10 +58,10 @@ class MonitorTest {
     }
 
     @Test
-    void theEndOfTheAgentEndsIt() throws IOException {
+    void endsStreamOnShutdown() throws IOException {
         try (Wire wire = api.wire()) {
             wire.get(MONITOR);
-            wire.head();
+            wire.readHeaders();
             api.http.close();
             assertThat(wire.chunk()).isEmpty();
             assertThat(api.taps).isEmpty();
@@ -70,11 +70,11 @@ class MonitorTest {
 
     /** A client that does not read must not block logging or exhaust memory. */
     @Test
-    void linesThatAreNotTakenInTimeAreDroppedAndCounted() throws IOException {
+    void dropsAndCountsLinesForSlowClient() throws IOException {
         var line = "x".repeat(1000) + "\n";
         try (Wire wire = api.wire()) {
             wire.get(MONITOR);
-            wire.head();
+            wire.readHeaders();
             int logged = 40_000;
             for (int n = 0; n < logged; n++) {
                 log(line);

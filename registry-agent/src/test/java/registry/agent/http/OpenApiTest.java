@@ -19,10 +19,10 @@ class OpenApiTest {
             Pattern.compile("^    (get|put|post|delete|patch|head):$");
 
     @Test
-    void textAndTableOfRoutesAgree() throws IOException {
-        var written = new TreeSet<String>();
+    void specificationMatchesRouteTable() throws IOException {
+        var documented = new TreeSet<String>();
         String path = "";
-        for (String line : text().lines().toList()) {
+        for (String line : specification().lines().toList()) {
             if (line.startsWith("components:")) {
                 break;
             }
@@ -32,7 +32,7 @@ class OpenApiTest {
                 // A trailing parameter corresponds to a prefix route, and any other to a wildcard.
                 path = pathMatcher.group(1).replaceAll("\\{\\w+}$", "").replaceAll("\\{\\w+}", "*");
             } else if (methodMatcher.matches()) {
-                written.add(methodMatcher.group(1).toUpperCase(Locale.ROOT) + " " + path);
+                documented.add(methodMatcher.group(1).toUpperCase(Locale.ROOT) + " " + path);
             }
         }
         try (var api = TestApi.start()) {
@@ -40,11 +40,11 @@ class OpenApiTest {
                     api.http.routes().all().stream()
                             .map(route -> route.method() + " " + route.path())
                             .collect(Collectors.toCollection(TreeSet::new));
-            assertThat(written).isEqualTo(served);
+            assertThat(documented).isEqualTo(served);
         }
     }
 
-    private static String text() throws IOException {
+    private static String specification() throws IOException {
         try (var in = ApiException.class.getResourceAsStream("/openapi/registry.yaml")) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);
         }

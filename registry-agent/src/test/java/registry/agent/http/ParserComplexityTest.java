@@ -63,7 +63,7 @@ class ParserComplexityTest {
                     "\\");
 
     /** Templates for JSON object fields, which are repeated with a sequence number. */
-    private static final List<String> MEMBERS =
+    private static final List<String> FIELDS =
             List.of(
                     "\"a%d\":1",
                     "\"Tags\":[\"a%d\"]",
@@ -87,7 +87,7 @@ class ParserComplexityTest {
     private static final List<String> FILTERS =
             List.of("Port==1 or ", "(", "not ", "\"", "a.", "1");
 
-    private static final HttpAccessRules GUARDS = new HttpAccessRules(TestApi.config("{}"));
+    private static final HttpAccessRules ACCESS_RULES = new HttpAccessRules(TestApi.config("{}"));
 
     @FunctionalInterface
     private interface Reader {
@@ -128,13 +128,13 @@ class ParserComplexityTest {
                         Case.of("query", 20_000, QUERIES, ParserComplexityTest::query),
                         Case.of("path", 10_000, PATHS, ParserComplexityTest::path),
                         Case.of("header", 10_000, HEADERS, ParserComplexityTest::header),
-                        Case.of("answer", 10_000, HEADERS, ParserComplexityTest::answer),
+                        Case.of("answer", 10_000, HEADERS, ParserComplexityTest::response),
                         Case.of("URL", 10_000, URLS, text -> url("http:" + text)),
                         Case.of("host", 10_000, URLS, text -> url("http://a" + text)),
                         Case.of("HCL", 4_000, CONFIGURATIONS, HclParser::parse),
                         Case.of("policy", 2_000, List.of(POLICY), ParserComplexityTest::policy),
                         Case.of("filter", 500, FILTERS, ParserComplexityTest::filter),
-                        Case.ofJson("{%s}", MEMBERS, ParserComplexityTest::service),
+                        Case.ofJson("{%s}", FIELDS, ParserComplexityTest::service),
                         Case.ofJson(
                                 "{\"Name\":\"a\",\"Tags\":[%s]}",
                                 ELEMENTS, ParserComplexityTest::service),
@@ -168,11 +168,11 @@ class ParserComplexityTest {
 
     private static void header(String text) {
         ApiResponse.isAccepted(text, "gzip");
-        GUARDS.hostError(InetAddress.getLoopbackAddress(), name -> text);
-        GUARDS.isCrossSite(name -> text);
+        ACCESS_RULES.hostError(InetAddress.getLoopbackAddress(), name -> text);
+        ACCESS_RULES.isCrossSite(name -> text);
     }
 
-    private static void answer(String text) throws IOException {
+    private static void response(String text) throws IOException {
         var in =
                 new ByteArrayInputStream(
                         ("HTTP/1.1 200 OK\r\n" + text + "\r\n\r\n").getBytes(UTF_8));
@@ -208,12 +208,12 @@ class ParserComplexityTest {
 
     @ParameterizedTest
     @MethodSource("cases")
-    void eightTimesTheTextTakesNotMuchMoreThanEightTimesTheTime(Case one) {
+    void parsesInLinearTime(Case testCase) {
         CpuTime.assertGrowsWithInput(
-                one.times,
+                testCase.times,
                 times -> {
-                    String text = one.text.apply(times);
-                    return () -> read(one.reader, text);
+                    String text = testCase.text.apply(times);
+                    return () -> read(testCase.reader, text);
                 });
     }
 

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 class PerClientConnectionLimiterTest {
     /** Idle connections from a few addresses must not lock out other clients. */
     @Test
-    void whenThereAreTooManyTheLongestIdleOfTheLargestClientEnds() throws Exception {
+    void evictsLeastRecentlyUsedConnectionOfLargestClient() throws Exception {
         var connections = new PerClientConnectionLimiter(0, 3);
         var server = new Server();
         var connector = new ServerConnector(server, 1, 1, new HttpConnectionFactory());

@@ -228,7 +228,7 @@ class RoutePermissionsTest {
     private final Map<String, String> secrets = new HashMap<>();
     private SingleServer single;
     private Server server;
-    private Reachable servers;
+    private PartitionableClient servers;
     private TestApi api;
     private String session = "";
     private String query = "";
@@ -248,7 +248,7 @@ class RoutePermissionsTest {
                  "checks": [{"id": "own", "name": "own", "ttl": "1h"}]}
                 """;
         AgentConfig checked = TestApi.config(settings);
-        servers = new Reachable(server);
+        servers = new PartitionableClient(server);
         api = new TestApi(checked, servers);
         api.http.start();
         await().untilAsserted(() ->
@@ -256,25 +256,25 @@ class RoutePermissionsTest {
     }
 
     /** A server client whose connection the test can cut. */
-    private static class Reachable implements ServerClient {
+    private static class PartitionableClient implements ServerClient {
         private final ServerClient serverClient;
-        private final Set<Future<ApiResponse>> asked = ConcurrentHashMap.newKeySet();
+        private final Set<Future<ApiResponse>> pending = ConcurrentHashMap.newKeySet();
         private volatile boolean cut;
 
         /** Whether to simulate a leader that does not have ACLs enabled yet. */
-        private volatile boolean open;
+        private volatile boolean aclDisabled;
 
         /** The number of non-blocking token resolutions. */
-        final AtomicInteger fresh = new AtomicInteger();
+        final AtomicInteger resolutionCount = new AtomicInteger();
 
-        Reachable(ServerClient serverClient) {
+        PartitionableClient(ServerClient serverClient) {
             this.serverClient = serverClient;
         }
 
         void cut(boolean now) {
             cut = now;
             if (now) {
-                asked.forEach(read -> read.cancel(true));
+                pending.forEach(read -> read.cancel(true));
             }
         }
 
@@ -284,13 +284,13 @@ class RoutePermissionsTest {
                 throw ApiException.noLeader();
             }
             if (request.route() == AclEndpoint.GRANT && request.minIndex() == 0) {
-                fresh.incrementAndGet();
+                resolutionCount.incrementAndGet();
             }
-            if (open && request.route() == AclEndpoint.GRANT) {
+            if (aclDisabled && request.route() == AclEndpoint.GRANT) {
                 throw new ApiException(ApiException.Kind.ACL_DISABLED, "disabled");
             }
             var read = new FutureTask<>(() -> serverClient.call(request));
-            asked.add(read);
+            pending.add(read);
             if (cut) {
                 read.cancel(true);
             }
@@ -303,7 +303,7 @@ class RoutePermissionsTest {
                 throw ApiException.of(e);
             } finally {
                 read.cancel(true);
-                asked.remove(read);
+                pending.remove(read);
             }
         }
 
@@ -332,12 +332,14 @@ class RoutePermissionsTest {
                 : api.send(method, target, bytes, "X-Consul-Token: " + secret);
     }
 
-    private JsonNode manage(String method, String target, String body) throws IOException {
-        var answer = send("root", method, target, body);
-        assertThat(answer.status()).as(method + " " + target + " " + answer.text()).isEqualTo(200);
-        return answer.body().length == 0
+    private JsonNode sendAsRoot(String method, String target, String body) throws IOException {
+        var response = send("root", method, target, body);
+        assertThat(response.status())
+                .as(method + " " + target + " " + response.text())
+                .isEqualTo(200);
+        return response.body().length == 0
                 ? Json.tree("{}".getBytes(UTF_8))
-                : Json.tree(answer.body());
+                : Json.tree(response.body());
     }
 
     /** Returns the secret of a token that has exactly the given rules. */
@@ -348,9 +350,9 @@ class RoutePermissionsTest {
         }
         String name = "p" + secrets.size();
         var policy = Json.mapper().createObjectNode().put("Name", name).put("Rules", rules);
-        manage("PUT", "/v1/acl/policy", policy.toString());
-        String wanted = "{\"Policies\":[{\"Name\":\"" + name + "\"}]}";
-        String secret = manage("PUT", "/v1/acl/token", wanted).path("SecretID").asText();
+        sendAsRoot("PUT", "/v1/acl/policy", policy.toString());
+        String tokenBody = "{\"Policies\":[{\"Name\":\"" + name + "\"}]}";
+        String secret = sendAsRoot("PUT", "/v1/acl/token", tokenBody).path("SecretID").asText();
         secrets.put(rules, secret);
         return secret;
     }
@@ -385,8 +387,8 @@ class RoutePermissionsTest {
                 : named + others + rule(need.replaceAll(":(read|write)$", ":deny"));
     }
 
-    private void fill() throws IOException {
-        manage(
+    private void populate() throws IOException {
+        sendAsRoot(
                 "PUT",
                 "/v1/catalog/register",
                 """
@@ -394,43 +396,44 @@ class RoutePermissionsTest {
                  "Checks": [{"CheckID": "web-check", "ServiceID": "web", "Status": "passing"},
                             {"CheckID": "serfHealth", "Status": "passing"}]}
                 """);
-        manage("PUT", "/v1/kv/app/a", "1");
-        session = manage("PUT", "/v1/session/create", "{\"Node\":\"node1\"}").path("ID").asText();
+        sendAsRoot("PUT", "/v1/kv/app/a", "1");
+        session =
+                sendAsRoot("PUT", "/v1/session/create", "{\"Node\":\"node1\"}").path("ID").asText();
         String find = "{\"Name\":\"find\",\"Service\":{\"Service\":\"web\"}}";
         query = "";
-        for (JsonNode each : manage("GET", "/v1/query", "")) {
+        for (JsonNode each : sendAsRoot("GET", "/v1/query", "")) {
             query = each.path("Name").asText().equals("find") ? each.path("ID").asText() : query;
         }
-        query = query.isEmpty() ? manage("POST", "/v1/query", find).path("ID").asText() : query;
-        manage(
+        query = query.isEmpty() ? sendAsRoot("POST", "/v1/query", find).path("ID").asText() : query;
+        sendAsRoot(
                 "PUT",
                 "/v1/agent/service/register",
                 "{\"Name\":\"api\",\"Check\":{\"TTL\":\"1h\"}}");
-        manage(
+        sendAsRoot(
                 "PUT",
                 "/v1/agent/check/register",
                 "{\"ID\":\"own\",\"Name\":\"own\",\"TTL\":\"1h\"}");
     }
 
-    private boolean isGranted(Case asked, String secret) throws IOException {
+    private boolean isGranted(Case testCase, String secret) throws IOException {
         String target =
-                asked.target()
+                testCase.target()
                         .replace("{session}", session)
                         .replace("{query}", query)
                         .replace("{none}", NONE);
-        var answer = send(secret, asked.method(), target, new String(asked.body(), UTF_8));
+        var response = send(secret, testCase.method(), target, new String(testCase.body(), UTF_8));
         for (String id : List.of(session, query)) {
-            if (answer.status() == 403 && !target.contains(id)) {
-                assertThat(answer.text()).as("denial of %s", asked).doesNotContain(id);
+            if (response.status() == 403 && !target.contains(id)) {
+                assertThat(response.text()).as("denial of %s", testCase).doesNotContain(id);
             }
         }
-        return !answer.text().contains("Permission denied: token")
-                && !answer.text().contains("Permission denied: anonymous")
-                && answer.text().contains(asked.shows());
+        return !response.text().contains("Permission denied: token")
+                && !response.text().contains("Permission denied: anonymous")
+                && response.text().contains(testCase.shows());
     }
 
     @Test
-    void eachRouteNeedsExactlyItsRights() throws IOException {
+    void eachRouteRequiresExactlyItsPermissions() throws IOException {
         List<Case> cases = CASES.lines().map(Case::of).toList();
         var covered = new TreeSet<String>();
         cases.forEach(each -> covered.add(each.method() + " " + each.route()));
@@ -441,15 +444,15 @@ class RoutePermissionsTest {
         covered.removeIf(route -> route.contains("/connect/"));
         assertThat(covered).isEqualTo(served);
 
-        fill();
-        var wrong = new ArrayList<String>();
+        populate();
+        var failures = new ArrayList<String>();
         for (Case each : cases) {
             if (!each.needs().isEmpty() && isGranted(each, "")) {
-                wrong.add(each + ": granted without a token");
+                failures.add(each + ": granted without a token");
             }
             for (String need : each.needs()) {
                 if (isGranted(each, token(allBut(need)))) {
-                    wrong.add(each + ": granted without " + need);
+                    failures.add(each + ": granted without " + need);
                 }
             }
         }
@@ -459,13 +462,13 @@ class RoutePermissionsTest {
                             .map(RoutePermissionsTest::rule)
                             .collect(Collectors.joining());
             if (!isGranted(each, token(rules))) {
-                wrong.add(each + ": denied with " + each.needs());
+                failures.add(each + ": denied with " + each.needs());
             }
             if (each.method().equals("DELETE") || each.target().matches(".*(register|destroy).*")) {
-                fill();
+                populate();
             }
         }
-        assertThat(wrong).isEmpty();
+        assertThat(failures).isEmpty();
     }
 
     @ParameterizedTest
@@ -501,8 +504,8 @@ class RoutePermissionsTest {
         String secret = "6F9619FF-8B86-4011-B42D-00C04FC964FF";
         String body = "{\"AccessorID\": \"%s\", \"SecretID\": \"%s\"}".formatted(accessor, secret);
         String path = "/v1/acl/token/" + accessor.toLowerCase(Locale.ROOT);
-        manage("PUT", "/v1/acl/token", body);
-        manage("PUT", path, body);
+        sendAsRoot("PUT", "/v1/acl/token", body);
+        sendAsRoot("PUT", path, body);
 
         assertThat(send(secret, "GET", "/v1/acl/token/self", "").text()).contains(accessor, secret);
         assertThat(send(secret.toLowerCase(Locale.ROOT), "GET", "/v1/acl/token/self", "").status())
@@ -510,7 +513,7 @@ class RoutePermissionsTest {
         assertThat(send("root", "PUT", "/v1/acl/token", body.toLowerCase(Locale.ROOT)).text())
                 .contains("AccessorID is already in use");
 
-        manage("DELETE", "/v1/acl/token/" + accessor, "");
+        sendAsRoot("DELETE", "/v1/acl/token/" + accessor, "");
         assertThat(send(secret, "GET", "/v1/acl/token/self", "").status()).isEqualTo(403);
     }
 
@@ -522,10 +525,10 @@ class RoutePermissionsTest {
                         rule("service:web:write")
                                 + rule("service:hidden:read")
                                 + rule("node:far:read"));
-        manage("PUT", "/v1/agent/check/pass/own", "");
+        sendAsRoot("PUT", "/v1/agent/check/pass/own", "");
         // The service has the management token, which its alias checks must not inherit.
-        manage("PUT", "/v1/agent/service/register", "{\"Name\": \"web\"}");
-        manage(
+        sendAsRoot("PUT", "/v1/agent/service/register", "{\"Name\": \"web\"}");
+        sendAsRoot(
                 "PUT",
                 "/v1/catalog/register",
                 """
@@ -551,27 +554,27 @@ class RoutePermissionsTest {
                 {"ID": "web2", "Name": "web", "Check": {"CheckID": "limited-node", "AliasNode": "n1"}}
                 """);
         // The local target is registered after its aliases.
-        manage(
+        sendAsRoot(
                 "PUT",
                 "/v1/agent/service/register",
                 "{\"Name\": \"hidden\", \"Check\": {\"TTL\": \"1h\"}}");
-        manage("PUT", "/v1/agent/check/warn/service:hidden?note=password", "");
+        sendAsRoot("PUT", "/v1/agent/check/warn/service:hidden?note=password", "");
 
         await().untilAsserted(() -> {
-            JsonNode checks = manage("GET", "/v1/agent/checks", "");
+            JsonNode checks = sendAsRoot("GET", "/v1/agent/checks", "");
             assertThat(checks.at("/reader-n1/Output").asText()).endsWith("password");
             assertThat(checks.at("/reader-far/Output").asText()).endsWith("password");
             assertThat(checks.at("/limited-n1/Status").asText()).isEqualTo("warning");
             assertThat(checks.at("/limited-n1/Output").asText()).contains("no permission");
             assertThat(checks.at("/limited-far/Output").asText()).contains("could not be found");
         });
-        manage("PUT", "/v1/agent/check/fail/own?note=password", "");
-        assertThat(manage("GET", "/v1/agent/checks", "").at("/limited-node/Output").asText())
+        sendAsRoot("PUT", "/v1/agent/check/fail/own?note=password", "");
+        assertThat(sendAsRoot("GET", "/v1/agent/checks", "").at("/limited-node/Output").asText())
                 .contains("no permission");
     }
 
     @Test
-    void aClientAgentNeedsItsServersOnlyOnceToKnowThatTokensCount() throws IOException {
+    void clientAgentLearnsAclStatusAndForwardsTokens() throws IOException {
         AgentConfig ofServer = TestApi.config("{}");
         var node = TestConfigs.with(ofServer.node(), "server", false);
         AgentConfig config = TestConfigs.with(ofServer, "node", node);
@@ -583,7 +586,7 @@ class RoutePermissionsTest {
         }
         var sent = new ConcurrentLinkedQueue<String>();
         var silent =
-                new Reachable(server) {
+                new PartitionableClient(server) {
                     @Override
                     public ApiResponse call(ServerRequest request) throws InterruptedException {
                         if (request.isWrite()) {
@@ -603,28 +606,29 @@ class RoutePermissionsTest {
     }
 
     @Test
-    void aRevokedTokenIsDeadAtOnceAndRightsOutliveTheConnection() throws IOException {
+    void cachesPermissionsDuringOutageAndRevokesImmediately() throws IOException {
         String self = "/v1/agent/self";
         String created =
                 "{\"Name\":\"observer\",\"Rules\":\"agent_prefix \\\"\\\" { policy = \\\"read\\\" }\"}";
-        manage("PUT", "/v1/acl/policy", created);
-        JsonNode token = manage("PUT", "/v1/acl/token", "{\"Policies\":[{\"Name\":\"observer\"}]}");
+        sendAsRoot("PUT", "/v1/acl/policy", created);
+        JsonNode token =
+                sendAsRoot("PUT", "/v1/acl/token", "{\"Policies\":[{\"Name\":\"observer\"}]}");
         String secret = token.path("SecretID").asText();
         assertThat(send(secret, "GET", self, "").status()).isEqualTo(200);
 
         servers.cut(true);
         assertThat(send(secret, "GET", self, "").status()).isEqualTo(200);
         assertThat(send("unknown", "GET", self, "").status()).isEqualTo(500);
-        int before = servers.fresh.get();
+        int before = servers.resolutionCount.get();
         servers.cut(false);
         // The token is resolved from scratch, because the default policy may have changed.
-        await().until(() -> servers.fresh.get() > before);
+        await().until(() -> servers.resolutionCount.get() > before);
         // A policy change proves that the blocking query has resumed.
-        String policy = manage("GET", "/v1/acl/policy/name/observer", "").path("ID").asText();
-        manage("PUT", "/v1/acl/policy/" + policy, "{\"Name\":\"observer\",\"Rules\":\"\"}");
+        String policy = sendAsRoot("GET", "/v1/acl/policy/name/observer", "").path("ID").asText();
+        sendAsRoot("PUT", "/v1/acl/policy/" + policy, "{\"Name\":\"observer\",\"Rules\":\"\"}");
         await().untilAsserted(
                         () -> assertThat(send(secret, "GET", self, "").status()).isEqualTo(403));
-        manage("PUT", "/v1/acl/policy/" + policy, created);
+        sendAsRoot("PUT", "/v1/acl/policy/" + policy, created);
         await().untilAsserted(
                         () -> assertThat(send(secret, "GET", self, "").status()).isEqualTo(200));
 
@@ -632,7 +636,7 @@ class RoutePermissionsTest {
             log.request("GET", "/v1/agent/monitor", null, "X-Consul-Token: " + secret);
             await().until(() -> !api.taps.isEmpty());
             api.taps.getFirst().accept("seen");
-            manage("DELETE", "/v1/acl/token/" + token.path("AccessorID").asText(), "");
+            sendAsRoot("DELETE", "/v1/acl/token/" + token.path("AccessorID").asText(), "");
             await().atMost(Duration.ofSeconds(1))
                     .untilAsserted(() ->
                             assertThat(send(secret, "GET", self, "").status()).isEqualTo(403));
@@ -643,7 +647,7 @@ class RoutePermissionsTest {
 
     /** One client with an old token must not lock out others behind the same address. */
     @Test
-    void unknownTokensDoNotKeepOthersOut() throws IOException {
+    void unknownTokensDoNotLockOutValidOnes() throws IOException {
         for (int i = 0; i < 200; i++) {
             assertThat(send("unknown" + i, "GET", "/v1/agent/self", "").status()).isEqualTo(403);
         }
@@ -652,8 +656,8 @@ class RoutePermissionsTest {
     }
 
     @Test
-    void listsSayWhetherSomethingWasHidden() throws IOException {
-        fill();
+    void setsFilteredHeaderWhenResultsAreHidden() throws IOException {
+        populate();
         String filtered = "X-Consul-Results-Filtered-By-ACLs";
         String some = token("node_prefix \"\" { policy = \"read\" }");
         String all =
@@ -675,8 +679,8 @@ class RoutePermissionsTest {
      * this header.
      */
     @Test
-    void nobodyLearnsWhetherANameExistsThatHeMayNotSee() throws IOException {
-        fill();
+    void filteredHeaderDoesNotRevealHiddenNames() throws IOException {
+        populate();
         String filtered = "X-Consul-Results-Filtered-By-ACLs";
         List<String> tokens =
                 List.of(
@@ -698,12 +702,12 @@ class RoutePermissionsTest {
                             "/v1/internal/ui/node/%s",
                             "/v1/session/node/%s")) {
                 boolean node = path.contains("node");
-                String there = path.contains("/kv/") ? "a" : node ? "node1" : "web";
+                String existing = path.contains("/kv/") ? "a" : node ? "node1" : "web";
                 if (node && token.equals(tokens.get(2))) {
                     // This token can read all nodes.
                     continue;
                 }
-                assertThat(send(token, "GET", path.formatted(there), "").header(filtered))
+                assertThat(send(token, "GET", path.formatted(existing), "").header(filtered))
                         .as(path)
                         .isEqualTo(send(token, "GET", path.formatted("none"), "").header(filtered));
             }
@@ -716,7 +720,7 @@ class RoutePermissionsTest {
     }
 
     @Test
-    void withoutServersTheDownPolicyDecides() throws IOException {
+    void appliesDownPolicyWhenServersAreUnreachable() throws IOException {
         for (String policy : List.of("allow", "deny")) {
             String settings =
                     """
@@ -740,7 +744,7 @@ class RoutePermissionsTest {
     }
 
     @Test
-    void anExpiredTokenIsDeadWithoutServers() throws IOException {
+    void deniesExpiredTokenWhenServersAreUnreachable() throws IOException {
         try (var agent = TestApi.start("{\"acl\": {\"enabled\": true}}")) {
             var end = Instant.now().plusSeconds(2);
             var rules = List.of("agent_prefix \"\" { policy = \"read\" }");
@@ -758,10 +762,10 @@ class RoutePermissionsTest {
     }
 
     @Test
-    void nothingIsRefusedBeforeTheLeaderHasAccessControl() throws IOException {
-        servers.open = true;
+    void allowsRequestsUntilLeaderEnablesAcls() throws IOException {
+        servers.aclDisabled = true;
         assertThat(send("", "GET", "/v1/agent/self", "").status()).isEqualTo(200);
-        servers.open = false;
+        servers.aclDisabled = false;
         await().untilAsserted(() ->
                 assertThat(send("", "GET", "/v1/agent/self", "").status()).isEqualTo(403));
     }

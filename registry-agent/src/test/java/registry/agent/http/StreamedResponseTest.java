@@ -40,7 +40,7 @@ class StreamedResponseTest {
     }
 
     @Test
-    void allOfItArrivesPlainOrZipped() throws IOException {
+    void streamsCompleteBodyWithAndWithoutGzip() throws IOException {
         try (Wire wire = api.wire()) {
             wire.get("/v1/kv/?recurse");
             Wire.Response plain = wire.response();
@@ -60,7 +60,7 @@ class StreamedResponseTest {
      * The next request can arrive while the thread that wrote the response is still completing it.
      */
     @Test
-    void whoAsksAgainAtOnceIsAnswered() throws IOException {
+    void servesNextRequestImmediatelyAfterStream() throws IOException {
         byte[] large = "x".repeat(1 << 20).getBytes(US_ASCII);
         api.servers.content = out -> out.write(large);
         try (Wire wire = api.wire()) {
@@ -75,7 +75,7 @@ class StreamedResponseTest {
 
     /** Without streaming, a few clients that read a large tree could exhaust the heap. */
     @Test
-    void soIsThatOfATransaction() throws IOException {
+    void streamsTransactionResponse() throws IOException {
         api.servers.content =
                 out -> {
                     out.write("{\"Results\":[".getBytes(US_ASCII));
@@ -85,9 +85,9 @@ class StreamedResponseTest {
                     out.write("],\"Errors\":null}".getBytes(US_ASCII));
                 };
         byte[] read = "[{\"KV\":{\"Verb\":\"get-tree\",\"Key\":\"a\"}}]".getBytes(US_ASCII);
-        Wire.Response answer = api.send("PUT", "/v1/txn", read);
-        assertThat(answer.status()).isEqualTo(200);
-        assertThat(answer.text())
+        Wire.Response response = api.send("PUT", "/v1/txn", read);
+        assertThat(response.status()).isEqualTo(200);
+        assertThat(response.text())
                 .startsWith("{\"Results\":[[0123456789]")
                 .hasSizeGreaterThan(ROW.length * ROWS)
                 .contains("],\"Errors\":null}");
@@ -95,35 +95,35 @@ class StreamedResponseTest {
 
     /** The missing final chunk lets the client detect a truncated response. */
     @Test
-    void anAnswerThatEndsEarlyBreaksTheConnection() throws IOException {
+    void abortsConnectionWhenStreamFails() throws IOException {
         api.servers.content =
                 out -> {
                     out.write(ROW);
                     throw new IOException("the server has gone");
                 };
         byte[] read = "[{\"KV\":{\"Verb\":\"get-tree\",\"Key\":\"a\"}}]".getBytes(US_ASCII);
-        try (Wire ofJetty = api.wire();
-                Wire ofJavalin = api.wire()) {
-            ofJetty.get("/v1/kv/?recurse");
-            assertThatThrownBy(ofJetty::response).isInstanceOf(IOException.class);
-            ofJavalin.request("PUT", "/v1/txn", read);
-            assertThatThrownBy(ofJavalin::response).isInstanceOf(IOException.class);
+        try (Wire jettyRoute = api.wire();
+                Wire javalinRoute = api.wire()) {
+            jettyRoute.get("/v1/kv/?recurse");
+            assertThatThrownBy(jettyRoute::response).isInstanceOf(IOException.class);
+            javalinRoute.request("PUT", "/v1/txn", read);
+            assertThatThrownBy(javalinRoute::response).isInstanceOf(IOException.class);
         }
     }
 
     @Test
-    void whatFailsBeforeItsFirstByteIsAnAnswerOfItsOwn() throws IOException {
+    void sendsErrorWhenStreamFailsBeforeFirstByte() throws IOException {
         api.servers.content =
                 out -> {
                     throw ClientQuota.exhausted();
                 };
-        Wire.Response answer = api.send("GET", "/v1/kv/?recurse");
-        assertThat(answer.status()).isEqualTo(ApiException.Kind.OVERLOADED.httpStatus());
-        assertThat(answer.header("Retry-After")).isEqualTo("1");
+        Wire.Response response = api.send("GET", "/v1/kv/?recurse");
+        assertThat(response.status()).isEqualTo(ApiException.Kind.OVERLOADED.httpStatus());
+        assertThat(response.header("Retry-After")).isEqualTo("1");
     }
 
     @Test
-    void aClientThatStopsReadingEndsIt() throws Exception {
+    void stopsStreamWhenClientDisconnects() throws Exception {
         var ended = new CountDownLatch(1);
         api.servers.content =
                 out -> {
@@ -137,7 +137,7 @@ class StreamedResponseTest {
                 };
         try (Wire wire = api.wire()) {
             wire.get("/v1/kv/?recurse");
-            assertThat(wire.head().status()).isEqualTo(200);
+            assertThat(wire.readHeaders().status()).isEqualTo(200);
         }
         ended.await();
     }

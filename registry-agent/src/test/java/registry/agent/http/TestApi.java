@@ -46,8 +46,8 @@ final class TestApi implements AutoCloseable {
      *
      * @param serverClient the servers to use, or null for {@link #servers}
      */
-    TestApi(AgentConfig config, ServerClient others) throws IOException {
-        ServerClient servers = others == null ? this.servers : others;
+    TestApi(AgentConfig config, ServerClient serverClient) throws IOException {
+        ServerClient servers = serverClient == null ? this.servers : serverClient;
         this.config = config;
         dataDir = Files.createTempDirectory("http-test-");
         store = NodeStore.open(dataDir);
@@ -87,7 +87,7 @@ final class TestApi implements AutoCloseable {
 
     static TestApi start(String settings, boolean isServer) throws IOException {
         var api = new TestApi(config(settings, isServer), null);
-        api.servers.hasAccessControl = isServer;
+        api.servers.aclEnabled = isServer;
         api.http.start();
         return api;
     }

@@ -30,7 +30,7 @@ import registry.common.tls.ClientTls;
 /** Tests the API on a Unix socket with {@link RegistryClient}. */
 class UnixSocketTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
-    private static final String PARK = "/v1/catalog/nodes?wait=300s&index=7";
+    private static final String BLOCKING_QUERY = "/v1/catalog/nodes?wait=300s&index=7";
 
     @TempDir Path dir;
     private Path socket;
@@ -65,7 +65,7 @@ class UnixSocketTest {
     }
 
     @Test
-    void allKindsOfExchangesWork() throws Exception {
+    void servesReadsWritesUploadsAndDownloads() throws Exception {
         start(socket);
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(socket)))
                 .isEqualTo("rw-------");
@@ -81,48 +81,48 @@ class UnixSocketTest {
         var routes = new ByteArrayOutputStream();
         assertThat(client().download("/v1/agent/metrics?format=prometheus", routes).status())
                 .isIn(200, 415);
-        try (var keeping = new RegistryClient(RegistryClient.socket(socket), null)) {
+        try (var persistent = new RegistryClient(RegistryClient.socket(socket), null)) {
             for (int n = 0; n < 3; n++) {
-                assertThat(keeping.get("/v1/agent/self", TIMEOUT).status()).isEqualTo(200);
+                assertThat(persistent.get("/v1/agent/self", TIMEOUT).status()).isEqualTo(200);
             }
         }
     }
 
     @Test
-    void heldQueriesAreAnsweredAndForgottenWhenTheirClientHangsUp() throws Exception {
+    void cancelsBlockingQueriesOnDisconnect() throws Exception {
         start(socket);
         var channels = new ArrayList<SocketChannel>();
         for (int n = 0; n < 10; n++) {
             var channel = SocketChannel.open(UnixDomainSocketAddress.of(socket));
             channel.write(
                     ByteBuffer.wrap(
-                            ("GET " + PARK + " HTTP/1.1\r\nHost: localhost\r\n\r\n")
+                            ("GET " + BLOCKING_QUERY + " HTTP/1.1\r\nHost: localhost\r\n\r\n")
                                     .getBytes(UTF_8)));
             channels.add(channel);
         }
-        await().atMost(30, SECONDS).until(() -> api.servers.held.size() == 10);
+        await().atMost(30, SECONDS).until(() -> api.servers.blocked.size() == 10);
         for (SocketChannel channel : channels) {
             channel.close();
         }
-        await().atMost(30, SECONDS).until(() -> api.servers.held.isEmpty());
-        var answered = new ArrayList<RegistryClient.Answer>();
-        Thread asking =
+        await().atMost(30, SECONDS).until(() -> api.servers.blocked.isEmpty());
+        var responses = new ArrayList<RegistryClient.Answer>();
+        Thread requester =
                 Thread.ofVirtual()
                         .start(() -> {
                             try {
-                                answered.add(client().get(PARK, TIMEOUT));
+                                responses.add(client().get(BLOCKING_QUERY, TIMEOUT));
                             } catch (IOException | InterruptedException e) {
                                 // The assertion below fails if there is no response.
                             }
                         });
-        await().atMost(30, SECONDS).until(() -> api.servers.held.size() == 1);
+        await().atMost(30, SECONDS).until(() -> api.servers.blocked.size() == 1);
         api.servers.change();
-        asking.join();
-        assertThat(answered.getFirst().index()).hasValue(8);
+        requester.join();
+        assertThat(responses.getFirst().index()).hasValue(8);
     }
 
     @Test
-    void aSilentAgentEndsTheExchange() throws Exception {
+    void timesOutWhenAgentDoesNotRespond() throws Exception {
         try (var silent = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
             silent.bind(UnixDomainSocketAddress.of(socket));
             assertThatThrownBy(() -> client().get("/v1/agent/self", Duration.ofMillis(100)))
@@ -133,7 +133,7 @@ class UnixSocketTest {
     }
 
     @Test
-    void onlyASocketThatNobodyListensOnIsTakenOver() throws Exception {
+    void replacesOnlyStaleSocket() throws Exception {
         try (var other = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
             other.bind(UnixDomainSocketAddress.of(socket));
             assertThatThrownBy(() -> start(socket))
@@ -152,7 +152,7 @@ class UnixSocketTest {
     }
 
     @Test
-    void pathsThatCanNotBeBoundAreNamed() {
+    void reportsWhyPathCannotBeBound() {
         Path tooLong = dir.resolve("x".repeat(107 - dir.toString().length()));
         assertThatThrownBy(() -> start(tooLong))
                 .hasMessage(

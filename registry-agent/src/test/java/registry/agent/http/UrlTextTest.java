@@ -27,13 +27,13 @@ class UrlTextTest {
         "/a/.../b,/a/.../b",
         "/a/.b/..c,/a/.b/..c"
     })
-    void pathsAreCleaned(String path, String clean) {
+    void cleansPaths(String path, String clean) {
         assertThat(UrlCodec.clean(path)).isEqualTo(clean);
         assertThat(UrlCodec.isClean(path)).isEqualTo(path.equals(clean));
     }
 
     @Test
-    void aCleanPathStaysAsItIs() {
+    void cleaningIsIdempotent() {
         long seed = Long.getLong("registry.seed", 1);
         System.out.println("seed " + seed);
         var random = new Random(seed);
@@ -52,7 +52,7 @@ class UrlTextTest {
     }
 
     @Test
-    void encodingIsGos() {
+    void encodesAndDecodesLikeGo() {
         assertThat(PercentEncoding.path("/a b/ü?=&;%")).isEqualTo("/a%20b/%C3%BC%3F=&;%25");
         assertThat(PercentEncoding.query("a b/ü=&-_.~")).isEqualTo("a+b%2F%C3%BC%3D%26-_.~");
         assertThat(UrlCodec.decodeQuery("a+b%20%2Bc")).isEqualTo("a b +c");
@@ -62,7 +62,7 @@ class UrlTextTest {
     }
 
     @Test
-    void parametersKeepTheirOrderAndNames() {
+    void parsesRepeatedAndEmptyParameters() {
         var query = QueryString.parse("b=2&a=1&&b=3&flag&e=");
         assertThat(query.all("b")).containsExactly("2", "3");
         assertThat(query.first("a")).isEqualTo("1");

@@ -79,7 +79,7 @@ final class Wire implements AutoCloseable {
     }
 
     /** Reads the status and headers of the next response. */
-    Response head() throws IOException {
+    Response readHeaders() throws IOException {
         String statusLine = line();
         while (statusLine.startsWith("HTTP/1.1 100")) {
             line();
@@ -94,7 +94,7 @@ final class Wire implements AutoCloseable {
 
     /** Reads the next response on this connection. */
     Response response(String method) throws IOException {
-        Response response = head();
+        Response response = readHeaders();
         String length = response.header("Content-Length");
         byte[] body;
         if (method.equals("HEAD")) {
