@@ -82,7 +82,7 @@ final class UiAclIT {
         open("", "#/");
         browser.awaitText("h1", "Sign in");
         assertThat(browser.value("document.querySelector('form a').href").asText())
-                .isEqualTo("https://example.org/docs/guides/acl-tokens/");
+                .isEqualTo("https://example.org/docs/guides/acl-tokens.html");
 
         browser.fill("[name=token]", "wrong");
         browser.press("Enter");

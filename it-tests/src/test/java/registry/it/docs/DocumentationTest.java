@@ -100,6 +100,28 @@ final class DocumentationTest {
         assertThat(unmarked).isEmpty();
     }
 
+    @Test
+    void webUiLinksPointToExistingPagesAndAnchors() throws IOException {
+        Pattern reference = Pattern.compile("['\"]([a-z-]+/[a-z-]+\\.md)(?:#([a-z-]+))?['\"]");
+        var scripts = new StringBuilder();
+        try (var files =
+                Files.walk(Path.of("../registry-agent/src/main/resources/registry/agent/ui"))) {
+            for (Path script : files.filter(file -> file.toString().endsWith(".js")).toList()) {
+                scripts.append(Files.readString(script));
+            }
+        }
+
+        assertThat(reference.matcher(scripts).results())
+                .isNotEmpty()
+                .allSatisfy(link -> {
+                    Path page = Path.of("../docs", link.group(1));
+                    assertThat(page).exists();
+                    if (link.group(2) != null) {
+                        assertThat(anchors(page)).as("anchors of %s", page).contains(link.group(2));
+                    }
+                });
+    }
+
     private static String withoutCode(Path page) throws IOException {
         return Files.readString(page).replaceAll(CODE_BLOCK, "").replaceAll("`[^`\\n]*`", "");
     }

@@ -55,7 +55,7 @@ const PAGES = new Map([
 /** Updates that arrive within this time are rendered together. */
 const RENDER_DELAY_MILLIS = 20;
 
-/** How often relative times such as "4 min" are updated. */
+/** The interval for updating relative times such as "4 min". */
 const CLOCK_INTERVAL_MILLIS = 10_000;
 
 let renderedPath;

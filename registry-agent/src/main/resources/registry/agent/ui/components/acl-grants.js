@@ -32,7 +32,7 @@ export function grantsOf(holder, roles = []) {
     return [...roleGrants, ...directGrants(holder)];
 }
 
-/** `roles` is the list of all roles, which reveals what a token inherits from its roles. */
+/** `roles` is the list of all roles, from which the inherited grants of a token are read. */
 export function Grants({holder, roles = []}) {
     const grants = grantsOf(holder, roles);
     const hasFullAccess = [holder, ...rolesOf(holder, roles)]

@@ -1,5 +1,5 @@
 // The list of recent health changes.
-import {html} from '../vendor/preact.js';
+import {html, useState} from '../vendor/preact.js';
 import {firstLine, formatDuration, nameList, plural} from '../lib/format.js';
 import {
     changeTerms, describeChange, groupChanges, isElection, isNodeJoin, isRegistrationChange,
@@ -73,6 +73,7 @@ function Change({changes, dimmed}) {
 
 /** Registrations and similar changes, collapsed into one row. */
 function RoutineChanges({changes}) {
+    const [open, setOpen] = useState(false);
     const registrations = changes.filter(isRegistrationChange);
     const added = registrations.filter(change => change.To).length;
     const joined = changes.filter(isNodeJoin).length;
@@ -84,7 +85,7 @@ function RoutineChanges({changes}) {
     const names = new Set(changes.map(change => change.ServiceName).filter(Boolean));
     return html`
         <li class="routine">
-            <details>
+            <details onToggle=${event => setOpen(event.target.open)}>
                 <summary class="change">
                     <${Time} time=${changes[0].Time}/>
                     <span class="disclosure"></span>
@@ -93,10 +94,11 @@ function RoutineChanges({changes}) {
                     </span>
                     <span class="detail">${nameList([...names].sort(), 8)}</span>
                 </summary>
-                <ul class="list">
-                    ${changes.map(change =>
-                        html`<${Change} key=${change.ID} changes=${[change]}/>`)}
-                </ul>
+                ${open && html`
+                    <ul class="list">
+                        ${changes.map(change =>
+                            html`<${Change} key=${change.ID} changes=${[change]}/>`)}
+                    </ul>`}
             </details>
         </li>`;
 }

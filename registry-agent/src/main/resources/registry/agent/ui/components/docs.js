@@ -5,7 +5,7 @@ import {Copyable} from './copy.js';
 import {Dialog} from './dialog.js';
 import {ExternalLink} from './text.js';
 
-/** Where the packages install the documentation. */
+/** The directory in which the packages install the documentation. */
 const INSTALLED_DOCS = '/usr/share/doc/registry-agent/docs/';
 
 /**
@@ -17,8 +17,7 @@ const INSTALLED_DOCS = '/usr/share/doc/registry-agent/docs/';
 export function DocsLink({page = 'index.md', children = 'Documentation'}) {
     const [open, setOpen] = useState(false);
     if (config.docsUrl) {
-        const path = page === 'index.md' ? '' : page.replace('.md', '/');
-        const href = config.docsUrl.replace(/\/?$/, '/') + path;
+        const href = config.docsUrl.replace(/\/?$/, '/') + page.replace('.md', '.html');
         return html`<${ExternalLink} href=${href}>${children}<//>`;
     }
     const close = () => setOpen(false);

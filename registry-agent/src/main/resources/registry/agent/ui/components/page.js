@@ -43,7 +43,7 @@ export const Empty = ({children}) => html`<div class="empty">${children}</div>`;
 
 export const Loading = () => html`<p class="loading">Loading…</p>`;
 
-/** A list of properties. Those without a value are omitted. */
+/** A list of properties. Entries without a value are omitted. */
 export const Properties = ({entries}) => html`
     <dl class="properties card">
         ${entries.filter(([, value]) => value).map(([name, value]) => html`
@@ -56,7 +56,7 @@ export const Properties = ({entries}) => html`
 const SignInLink = () =>
     html`<a href="#/sign-in">${isSignedIn() ? 'Use another token' : 'Sign in'}</a>`;
 
-/** Tells the user that ACLs may hide some `items`, a plural noun such as "services". */
+/** A notice that ACLs may hide some `items`, a plural noun such as "services". */
 export const FilteredNotice = ({items}) => html`
     <${Notice}>
         ${isSignedIn() ? 'Your token has limited access' : 'You are not signed in'}, so ACLs may

@@ -1,4 +1,4 @@
-// What the current token is allowed to do.
+// Checks the permissions of the current token.
 import {useEffect, useState} from '../vendor/preact.js';
 import {request, storedToken} from './api.js';
 import {areAclsDisabled, currentToken} from './identity.js';
