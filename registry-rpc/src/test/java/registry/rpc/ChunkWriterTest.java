@@ -7,14 +7,14 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class ChunkWriterTest {
-    /** More than one client may be sent at a time. */
+    /** A number of responses that exceeds the per-client quota. */
     private static final int MANY = 64;
 
     private static Thread begin(ChunkWriter pieces) {
         return Thread.startVirtualThread(() -> pieces.write("client", out -> out.write(7)));
     }
 
-    /** An agent may have the head of a large answer and no use for the rest. */
+    /** An agent may receive the headers of a large response and never fetch the body. */
     @Test
     void answersThatNobodyFetchesLeaveTheirPlaceToOthers() throws Exception {
         List<Thread> unread = new ArrayList<>();

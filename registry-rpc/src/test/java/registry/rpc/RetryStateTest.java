@@ -16,7 +16,10 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.ApiException;
 import registry.api.ApiException.Kind;
 
-/** The rules by which a write is sent again: what may have been applied needs an id. */
+/**
+ * Tests the retry rules, in particular that a write with an unknown outcome is retried only if it
+ * has a request ID.
+ */
 class RetryStateTest {
     private static final int HOLD_MILLIS = 7_000;
 
@@ -44,7 +47,10 @@ class RetryStateTest {
         assertThat(write.id().isRetry()).isTrue();
     }
 
-    /** Each failure comes 10 ms after the last one; the caller hears of the last only. */
+    /**
+     * The failures occur 10 ms apart. An empty expected value means that the write is retried after
+     * the last failure.
+     */
     @ParameterizedTest
     @CsvSource({
         "true,  NO_LEADER,                  ",
@@ -90,7 +96,10 @@ class RetryStateTest {
         assertThat(told(write, REFUSED, 13_000)).isEqualTo(REFUSED);
     }
 
-    /** A server that sends it on for another one has little time, and would leave it in doubt. */
+    /**
+     * A forwarding server may have no leader wait left, and would otherwise report the unknown
+     * outcome without a retry.
+     */
     @Test
     void aDoubtIsFollowedForTwoSecondsAtLeast() {
         RetryState write = write(true, 0);
@@ -99,7 +108,7 @@ class RetryStateTest {
         assertThat(told(write, NO_LEADER, 2_100)).isEqualTo(UNKNOWN);
     }
 
-    /** A server has held a blocking query until it failed. */
+    /** Simulates a blocking query that fails after waiting on a server for a minute. */
     @Test
     void theTimeWithoutALeaderBeginsWhenAServerLosesTheRead() {
         var read = new RetryState(null, HOLD_MILLIS, 1_000, Duration.ofMinutes(5), 0);
@@ -108,7 +117,7 @@ class RetryStateTest {
         assertThat(read.failed(lost, 0, minute)).isNull();
         assertThat(read.failed(lost, minute, minute + 1)).isNull();
         assertThat(read.failed(lost, 2 * minute, 2 * minute)).isEqualTo(lost);
-        // Not for ever, if one server after the other loses it.
+        // After the cutoff, slow failures no longer reset the deadline.
         assertThat(read.failed(lost, 0, 10 * minute)).isEqualTo(lost);
     }
 

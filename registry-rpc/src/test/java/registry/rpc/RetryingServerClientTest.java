@@ -14,7 +14,7 @@ import registry.api.ApiException;
 import registry.api.ApiException.Kind;
 import registry.api.json.Json;
 
-/** Two servers that fail as they are told. */
+/** Tests retries against two fake servers with scripted failures. */
 class RetryingServerClientTest {
     private static final RpcRoute WRITE = new RpcRoute.Unknown("Test.Write", RpcRoute.Kind.WRITE);
     private static final ApiResponse REPLY = ApiResponse.json(new byte[0]).withIndex(1);

@@ -82,7 +82,7 @@ final class ClosedPortIT {
                             .contains("last known state");
                 });
         assertThat(write(mute).text())
-                .contains("the leader " + leader.address() + ":8300 does not answer");
+                .contains("the leader at " + leader.address() + ":8300 is not responding");
         await().during(STAYS)
                 .atMost(LONG)
                 .until(() -> write(cluster.node("c1")).text().contains("true"));
@@ -98,7 +98,7 @@ final class ClosedPortIT {
             List<Node> rest = cluster.nodes().stream().filter(node -> node != cut).toList();
             cluster.closePort(incoming ? List.of(cut) : rest, incoming ? rest : List.of(cut));
             for (Node node : cluster.nodes()) {
-                String said = incoming || node != cut ? "true" : ":8300 does not answer";
+                String said = incoming || node != cut ? "true" : ":8300 is not responding";
                 await().atMost(LONG)
                         .untilAsserted(() -> assertThat(write(node).text()).contains(said));
             }

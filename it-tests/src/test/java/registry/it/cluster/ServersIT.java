@@ -166,7 +166,7 @@ final class ServersIT {
                         assertThat(text(leader, "/v1/operator/autopilot/health"))
                                 .contains("\"FailureTolerance\":1"));
         assertThat(next.cli("operator", "raft", "remove-peer", "-id=" + id).all())
-                .contains("is alive and would be taken in again");
+                .contains("is alive and would be added again");
         Node dead = without(next).getFirst();
         dead.kill();
         await().atMost(LONG)

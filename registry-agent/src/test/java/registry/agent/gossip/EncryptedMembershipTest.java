@@ -47,7 +47,7 @@ class EncryptedMembershipTest {
                     .hasMessageContaining(
                             "Failed to join 127.0.0.1: No installed keys could decrypt the message");
             assertThatThrownBy(() -> plain.join(List.of(address)))
-                    .hasMessageContaining("this node has no key (encrypt)");
+                    .hasMessageContaining("this node does not use a gossip key (encrypt)");
             // Generate more gossip, which must not reach the nodes without the key.
             n1.fire(new UserEvent("e1", "deploy", null, "", "", "", 1, 0));
             n2.leave();

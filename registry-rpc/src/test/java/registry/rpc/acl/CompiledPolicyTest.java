@@ -179,8 +179,8 @@ final class CompiledPolicyTest {
             assertThat(compiled.allow(new Permission(Resource.KEY, wanted, name)))
                     .as("%s %s of %s, default %s", wanted, name, rules, allowed)
                     .isEqualTo(naive(rules, name, allowed).compareTo(wanted) >= 0);
-            // Names in rules have at most 3 letters, none a c: beyond 4 no name is decided
-            // otherwise.
+            // Rule names have at most 3 letters and never contain "c", so names of up to 4 letters
+            // cover every case.
             boolean everywhere =
                     names(name, 4)
                             .allMatch(each -> naive(rules, each, allowed).compareTo(wanted) >= 0);

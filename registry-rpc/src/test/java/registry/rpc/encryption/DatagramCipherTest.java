@@ -31,11 +31,11 @@ class DatagramCipherTest {
         for (int i = 0; i < 2; i++) {
             var receiver = new DatagramCipher(ring(ONE));
             assertThat(receiver.open(sealed, sealed.length)).isEqualTo(BEAT);
-            assertThat(receiver.open(sealed, sealed.length)).as("sent again").isNull();
+            assertThat(receiver.open(sealed, sealed.length)).as("replayed datagram").isNull();
         }
     }
 
-    /** Else a dead member could be kept alive by sending its old heartbeats again. */
+    /** Otherwise an attacker could keep a dead member alive by replaying its old heartbeats. */
     @Test
     void anOldDatagramIsNotTakenAfterNewerOnesThoughItWasNeverSeen() throws IOException {
         var sender = new DatagramCipher(ring(ONE));
@@ -51,8 +51,12 @@ class DatagramCipherTest {
                 assertThat(receiver.open(one, one.length)).isNotNull();
             }
         }
-        assertThat(receiver.open(overtaken, overtaken.length)).as("a little late").isNotNull();
-        assertThat(receiver.open(heldBack, heldBack.length)).as("far too late").isNull();
+        assertThat(receiver.open(overtaken, overtaken.length))
+                .as("within the replay window")
+                .isNotNull();
+        assertThat(receiver.open(heldBack, heldBack.length))
+                .as("outside the replay window")
+                .isNull();
     }
 
     @Test
@@ -65,7 +69,7 @@ class DatagramCipherTest {
             assertThat(receiver.open(forged, forged.length)).as("bit %d", bit).isNull();
         }
         for (int length = 0; length < sealed.length; length++) {
-            assertThat(receiver.open(sealed, length)).as("cut to %d", length).isNull();
+            assertThat(receiver.open(sealed, length)).as("truncated to %d bytes", length).isNull();
         }
         assertThat(receiver.open(sealed, sealed.length)).isEqualTo(BEAT);
     }

@@ -28,7 +28,8 @@ class EncryptedInputTest {
         forged[5] ^= 1;
         for (byte[] bad : List.of(swapped, forged)) {
             var in = new EncryptedInput(new ByteArrayInputStream(bad), key);
-            assertThatThrownBy(in::readAllBytes).hasMessage("encrypted frame is not authentic");
+            assertThatThrownBy(in::readAllBytes)
+                    .hasMessage("encrypted frame failed authentication");
         }
     }
 }

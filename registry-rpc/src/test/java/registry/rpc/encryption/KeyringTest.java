@@ -39,7 +39,9 @@ class KeyringTest {
         assertThatThrownBy(() -> Keyring.of(strict, file()))
                 .hasMessageContaining("encrypt_verify_incoming", "there is no key");
         open(ONE);
-        assertThat(Keyring.of(strict, file()).isOn()).as("a file is enough").isTrue();
+        assertThat(Keyring.of(strict, file()).isOn())
+                .as("the keyring file alone supplies the key")
+                .isTrue();
     }
 
     @Test
@@ -51,7 +53,9 @@ class KeyringTest {
         ring.remove(ONE);
         Keyring again = open(ONE);
         assertThat(again.keys()).containsExactly(TWO);
-        assertThat(open("").keys()).as("a file is enough").containsExactly(TWO);
+        assertThat(open("").keys())
+                .as("the keyring file alone supplies the key")
+                .containsExactly(TWO);
     }
 
     @Test

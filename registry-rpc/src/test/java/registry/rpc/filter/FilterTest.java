@@ -77,8 +77,8 @@ class FilterTest {
             quoteCharacter = '~',
             ignoreLeadingAndTrailingWhitespace = false,
             value = {
-                "xx|character 3: expected an operator, found the end",
-                "bad |character 5: expected an operator, found the end",
+                "xx|character 3: expected an operator, found end of input",
+                "bad |character 5: expected an operator, found end of input",
                 "Foo == x|Selector \"Foo\" is not valid",
                 "Weights == x|Selector \"Weights\" is not valid",
                 "Meta.version is not empty|Invalid match operator \"Is Not Empty\" for selector \"Meta.version\"",
@@ -113,7 +113,7 @@ class FilterTest {
         }
     }
 
-    /** RE2/J never returns from compiling these. */
+    /** RE2/J loops forever when it compiles these expressions. */
     @Test
     @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     void rejectsCaseInsensitiveMatchOfUnfoldableCharacters() {
@@ -131,7 +131,7 @@ class FilterTest {
         }
     }
 
-    /** Dapr names every application that it resolves in a single filter. */
+    /** Dapr lists every application that it resolves in a single filter. */
     @Test
     void evaluatesFilterWithThousandsOfTerms() {
         Predicate<NodeService> any =
@@ -142,7 +142,7 @@ class FilterTest {
         assertThat(all.test(WEB)).isFalse();
     }
 
-    /** Each character takes a thousand steps: a fifth of a second for an output of 4 KB. */
+    /** This expression takes about 1,000 steps per character, or 0.2 s for a 4 KB value. */
     @Test
     void expressionThatTakesTooLongIsGivenUp() {
         Predicate<NodeService> costly =
@@ -152,7 +152,7 @@ class FilterTest {
 
         assertThatThrownBy(() -> Stream.generate(() -> named).limit(10_000).filter(costly).count())
                 .isInstanceOf(ApiException.class)
-                .hasMessageContaining("needs more than 2 s");
+                .hasMessageContaining("timed out after 2 s");
     }
 
     @Test

@@ -28,7 +28,7 @@ import registry.rpc.encryption.Admission.Role;
 import registry.rpc.encryption.Handshake;
 import registry.rpc.encryption.Keyring;
 
-/** Connections without TLS between agents that have a key. */
+/** Tests connections that use a gossip key without TLS. */
 class TransportKeysTest {
     private static final String ONE = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
     private static final String TWO = "i0P+gFTkLPg0h53eNYjydg==";
@@ -108,11 +108,11 @@ class TransportKeysTest {
     @Test
     void othersAreRefusedAndToldWhy() throws Exception {
         isRefused(ring(TWO), ring(ONE), "No installed keys could decrypt the message");
-        isRefused(NONE, ring(ONE), "if it has encrypt, set the same key");
-        isRefused(ring(ONE), NONE, "the agent there has no key");
+        isRefused(NONE, ring(ONE), "if it sets encrypt, configure the same key");
+        isRefused(ring(ONE), NONE, "but the peer has none");
     }
 
-    /** The rounds by which a cluster that runs gets its first key. */
+    /** Follows the stages in which encryption is enabled on a running cluster. */
     @Test
     void aClusterGetsItsFirstKey() throws Exception {
         Keyring first = ring(false, false, ONE);
@@ -204,7 +204,7 @@ class TransportKeysTest {
         }
     }
 
-    /** As a port scan does, and an agent that has waited for too long. */
+    /** Port scanners do this, as do agents whose handshake has timed out. */
     @Test
     void whoSaysNothingIsNoStranger() throws Exception {
         try (var listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {

@@ -59,7 +59,7 @@ class TransportTest {
         }
     }
 
-    /** Type 1 is echoed, type 2 is refused, type 3 is held. */
+    /** Echoes requests of type 1, rejects type 2, and holds all others without a response. */
     private void answer(PeerConnection.Request request) {
         switch (request.type()) {
             case 1 -> request.reply(request.body());
@@ -121,7 +121,7 @@ class TransportTest {
                 .hasCauseInstanceOf(TimeoutException.class);
     }
 
-    /** Raft has such deadlines. */
+    /** Raft uses timeouts of this length. */
     @Test
     void aShortDeadlineIsNoticedSoon() {
         PeerConnection peerConnection = link(dial("server"));
@@ -277,7 +277,7 @@ class TransportTest {
         await().atMost(5, SECONDS).until(() -> server.connections().count() == 1);
     }
 
-    /** Takes requests that are a little smaller than the largest frame. */
+    /** A handler whose request size limit is slightly below the maximum frame size. */
     private final class Narrow implements PeerConnection.Handler {
         @Override
         public void request(PeerConnection.Request request) {
@@ -322,7 +322,7 @@ class TransportTest {
         return socket;
     }
 
-    /** Seen: 16 frames without their last byte ended a server. */
+    /** Without the quota, 16 frames that lacked their last byte were enough to crash a server. */
     @Test
     void whoHoldsMemoryWithUnfinishedRequestsIsCutOffForOthers() throws Exception {
         listenNarrowly();
@@ -351,7 +351,7 @@ class TransportTest {
             await().until(() -> server.connections().count() == 1);
             long later = System.nanoTime() + SECONDS.toNanos(50);
             server.connections().tick(later, later);
-            slow.getInputStream().skipNBytes(14); // a ping
+            slow.getInputStream().skipNBytes(14); // Skip the ping frame.
             later += SECONDS.toNanos(10);
             server.connections().tick(later, later);
             assertThat(server.connections().count()).isZero();
@@ -359,7 +359,7 @@ class TransportTest {
         }
     }
 
-    /** Others get in, whatever one client holds. */
+    /** One client must not be able to lock out the others. */
     @Test
     void aClientHasAPartOfTheConnections() throws Exception {
         List<Socket> many = new ArrayList<>();
@@ -385,7 +385,7 @@ class TransportTest {
         for (int i = 0; i < 5; i++) {
             silent.add(new Socket(address.getAddress(), address.getPort()));
         }
-        link(dial("server")); // the others were accepted before
+        link(dial("server")); // The earlier sockets have been accepted by now.
         long later = System.nanoTime() + SECONDS.toNanos(13);
         server.connections().tick(later, later);
         for (Socket socket : silent) {
@@ -398,7 +398,7 @@ class TransportTest {
     @Test
     void whoWasAwayItselfAccusesNobody() throws Exception {
         PeerConnection peerConnection = link(dial("server"));
-        await().until(() -> server.connections().count() == 1); // it may accept later
+        await().until(() -> server.connections().count() == 1); // The server may register it later.
         long now = System.nanoTime();
         server.connections().tick(now, now + SECONDS.toNanos(60));
         assertThat(server.connections().count()).isOne();
@@ -408,13 +408,13 @@ class TransportTest {
     @Test
     void whoIsSilentWhileOthersAreAwakeIsLeft() throws Exception {
         PeerConnection peerConnection = link(dial("server"));
-        await().until(() -> server.connections().count() == 1); // it may accept later
+        await().until(() -> server.connections().count() == 1); // The server may register it later.
         long now = System.nanoTime();
         server.connections().tick(now + SECONDS.toNanos(60), now + SECONDS.toNanos(60) + 1);
         await().atMost(5, SECONDS).until(() -> !peerConnection.isOpen());
     }
 
-    /** Tests cost traffic on lines between datacenters. */
+    /** Frequent pings would waste bandwidth between datacenters. */
     @Test
     void aConnectionThatRestsMayBeSilentForLonger() {
         Protocol resting = resting("client");
@@ -432,8 +432,8 @@ class TransportTest {
     }
 
     /**
-     * As long as its thread is in the kernel, accepting, a port stays taken whatever its socket
-     * says: one time of 300 the next server found it so, one of 12 on a busy machine.
+     * A closed port stays bound while a thread is still blocked in {@code accept}. Without waiting
+     * for that thread, rebinding failed in 1 of 300 attempts, and in 1 of 12 on a busy host.
      */
     @Test
     void aPortThatWasClosedIsFreeAtOnce() throws Exception {
@@ -441,7 +441,7 @@ class TransportTest {
             Set<Thread> ended = accepting();
             server.close();
             ended.removeAll(accepting());
-            assertThat(ended).as("who accepted no longer does").isNotEmpty();
+            assertThat(ended).as("accept threads that have exited").isNotEmpty();
             server = hub("c1", service("server", this::answer));
             assertThat(server.listen(address)).isEqualTo(address);
             try (Socket socket = new Socket(address.getAddress(), address.getPort())) {
@@ -511,7 +511,7 @@ class TransportTest {
                 .until(peer::connection, peerConnection -> peerConnection != null);
     }
 
-    /** Whose disk was copied, and started on another host, would vote twice. */
+    /** A server whose disk was copied and started on another host could otherwise vote twice. */
     @Test
     void aPeersDoubleOnAnotherHostIsRefusedWhileThePeerIsHeard() throws Exception {
         Protocol one =
@@ -551,7 +551,7 @@ class TransportTest {
         return socket;
     }
 
-    /** A hello comes back, and the connection stays. */
+    /** Returns whether the server responds to the handshake and keeps the connection open. */
     private static boolean isWelcome(Socket socket) throws IOException {
         try {
             DataInputStream in = new DataInputStream(socket.getInputStream());

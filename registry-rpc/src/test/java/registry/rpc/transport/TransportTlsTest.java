@@ -27,7 +27,8 @@ import registry.rpc.encryption.Admission.Role;
 import registry.rpc.encryption.Keyring;
 
 /**
- * Links with certificates: EC and RSA, in all forms of key files, of the right authority or not.
+ * Tests TLS connections with EC and RSA certificates, different key file formats, and trusted and
+ * untrusted CAs.
  */
 @Execution(ExecutionMode.CONCURRENT)
 class TransportTlsTest {
@@ -123,7 +124,7 @@ class TransportTlsTest {
         }
     }
 
-    /** For a second and several tries. */
+    /** Asserts that the dialer fails to connect for one second, which covers several attempts. */
     private void isRefused(PeerDialer peer) {
         BooleanSupplier linked = () -> peer.connection() != null;
         await().during(Duration.ofSeconds(1))
@@ -132,7 +133,7 @@ class TransportTlsTest {
         assertThat(came).hasValue(0);
     }
 
-    /** Who was refused can say why. */
+    /** Asserts that the dialer is rejected and records the expected reason. */
     private void isToldWhy(PeerDialer peer, InetSocketAddress at, String why) {
         await().atMost(Duration.ofSeconds(20))
                 .untilAsserted(() ->
@@ -186,13 +187,16 @@ class TransportTlsTest {
     @Test
     void aPlainPeerIsRefused() throws Exception {
         InetSocketAddress at = serve(tls("server", true, true, NAME), false);
-        isToldWhy(dial(null, at), at, "if it has verify_incoming, set ca_file and verify_outgoing");
+        isToldWhy(
+                dial(null, at),
+                at,
+                "if it sets verify_incoming, configure ca_file and verify_outgoing");
     }
 
     @Test
     void aPeerWithoutACertificateIsRefused() throws Exception {
         InetSocketAddress at = serve(tls("server", true, true, ""), false);
-        isToldWhy(dial(tls("", false, true, ""), at), at, "the other end asks for a certificate");
+        isToldWhy(dial(tls("", false, true, ""), at), at, "the peer requires a client certificate");
     }
 
     @Test
@@ -200,17 +204,17 @@ class TransportTlsTest {
         InetSocketAddress at = serve(tls("server", true, true, ""), false);
         var stranger =
                 new TransportTls(keys(file("ca.pem"), file("stranger.pem"), file("stranger.key")));
-        isToldWhy(dial(stranger, at), at, "does not accept the certificate in ");
-        isToldWhy(dial(tls("", false, true, "x"), at), at, "does not name x");
+        isToldWhy(dial(stranger, at), at, "the peer rejected the certificate in ");
+        isToldWhy(dial(tls("", false, true, "x"), at), at, "is not valid for x");
     }
 
     @Test
     void aServerOfAnotherAuthorityIsNotTalkedTo() throws Exception {
         InetSocketAddress at = serve(tls("stranger", false, true, ""), false);
-        isToldWhy(dial(tls("client", false, true, ""), at), at, "is of no authority in ");
+        isToldWhy(dial(tls("client", false, true, ""), at), at, "is not signed by a CA in ");
     }
 
-    /** A client's certificate must not do for a server, in either direction. */
+    /** A client certificate must not be accepted as a server certificate in either direction. */
     @Test
     void whoIsNotNamedAsAServerIsNone() throws Exception {
         InetSocketAddress client = serve(tls("client", true, true, NAME), false);
@@ -220,7 +224,10 @@ class TransportTlsTest {
         works(dial(tls("server", true, true, NAME), raft));
     }
 
-    /** Node by node: until the last has {@code verify_incoming}, plain ones are taken too. */
+    /**
+     * During a rolling migration to TLS, plaintext is accepted until {@code verify_incoming} is
+     * set.
+     */
     @Test
     void withoutVerifyIncomingPlainAndTlsAreTaken() throws Exception {
         InetSocketAddress at = serve(tls("server", false, false, ""), false);
@@ -229,7 +236,10 @@ class TransportTlsTest {
         works(dial(tls("client", true, true, ""), at));
     }
 
-    /** Step by step, as docs/guides/tls.md has it; a connection of the first day lasts. */
+    /**
+     * Follows the CA rotation steps in {@code docs/guides/tls.md}. An existing connection must stay
+     * open throughout.
+     */
     @Test
     void aNewAuthorityTakesThePlaceOfTheOldOne(@TempDir Path dir) throws Exception {
         var both = dir.resolve("both.pem");
@@ -267,7 +277,7 @@ class TransportTlsTest {
         works(dial(tls("client", true, true, NAME), at));
     }
 
-    /** With {@code auto_encrypt.allow_tls}. */
+    /** Covers {@code auto_encrypt.allow_tls}. */
     @Test
     void whoHasNoCertificateMayOnlyDoWhatAgentsDo() throws Exception {
         var server =
@@ -288,7 +298,7 @@ class TransportTlsTest {
         TransportTls nobody = tls("", false, true, NAME);
         isToldWhy(dial(nobody, datacenters), datacenters, "servers need cert_file and key_file");
         isToldWhy(dial(nobody, servers), servers, "servers need cert_file and key_file");
-        isToldWhy(dial(null, agents), agents, "set ca_file and verify_outgoing");
+        isToldWhy(dial(null, agents), agents, "configure ca_file and verify_outgoing");
         isRefused(dial(tls("client", false, true, NAME), servers));
         works(dial(nobody, agents));
         works(dial(tls("client", false, true, NAME), datacenters));
@@ -344,7 +354,7 @@ class TransportTlsTest {
         assertThatThrownBy(() ->
                         new TransportTls(
                                 keys(file("ca.pem"), file("server.pem"), file("client.key"))))
-                .as("a key that is not the certificate's")
+                .as("a key that does not match the certificate")
                 .hasMessageContaining("key_file");
     }
 

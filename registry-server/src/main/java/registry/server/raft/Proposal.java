@@ -85,6 +85,7 @@ final class Proposal extends CompletableFuture<Object> implements Closure {
     private static ApiException unknownOutcome(String message) {
         return new ApiException(
                 Kind.UNKNOWN,
-                "leadership changed, the write may or may not have been applied: " + message);
+                "it is not known whether the write was applied because leadership changed: "
+                        + message);
     }
 }

@@ -30,7 +30,7 @@ public final class HclFuzzer {
             CompiledPolicy.of(Rule.parse(text), false)
                     .allowBelow(Permission.read(Resource.KEY, "a/b"));
         } catch (ApiException expected) {
-            // Invalid rules.
+            // The rules are invalid.
         }
     }
 }

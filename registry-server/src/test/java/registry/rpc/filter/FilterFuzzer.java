@@ -46,7 +46,7 @@ public final class FilterFuzzer {
             }
             regex.matcher(text).find();
         } catch (PatternSyntaxException expected) {
-            // Invalid or too large.
+            // The expression is invalid or too large.
         }
     }
 }

@@ -73,7 +73,7 @@ public final class PeerConnectionFuzzer {
 
             readFrames(stream.readHandshake(), stream);
         } catch (IOException expected) {
-            // Malformed.
+            // The input is malformed.
         }
     }
 

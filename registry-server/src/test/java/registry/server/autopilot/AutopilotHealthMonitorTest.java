@@ -22,7 +22,7 @@ import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
 import registry.server.state.Tx;
 
-/** The configuration of autopilot, and the health that it reports. */
+/** Tests the Autopilot configuration and the reported server health. */
 class AutopilotHealthMonitorTest {
     private final Group group = new Group();
     private final TestServer.FakeMembers members = new TestServer.FakeMembers();
@@ -34,7 +34,7 @@ class AutopilotHealthMonitorTest {
         return new AutopilotHealthMonitor(store, group, members, config, InstantSource.system());
     }
 
-    /** The leader decides about the voters by what was written last. */
+    /** The leader must manage voters according to the most recently written configuration. */
     @Test
     void theGroupFollowsWhatWasWritten() {
         autopilot.run(1);
@@ -100,7 +100,7 @@ class AutopilotHealthMonitorTest {
         assertThat(autopilot.health().failureTolerance()).isZero();
     }
 
-    /** Three voters, of whom the first leads. */
+    /** A fake cluster of three voters in which the first is the leader. */
     private static final class Group implements Consensus {
         final List<String> silent = new ArrayList<>();
         AutopilotConfig configured = AutopilotConfig.DEFAULT;
@@ -131,17 +131,17 @@ class AutopilotHealthMonitorTest {
 
         @Override
         public void removeVoter(String raftId) {
-            throw ApiException.refused("not here");
+            throw ApiException.refused("not supported in this test");
         }
 
         @Override
         public void transferLeadership(String id) {
-            throw ApiException.refused("not here");
+            throw ApiException.refused("not supported in this test");
         }
 
         @Override
         public CompletableFuture<Object> propose(byte[] command) {
-            throw new IllegalStateException("not here");
+            throw new IllegalStateException("not supported in this test");
         }
 
         @Override

@@ -84,7 +84,7 @@ class BootstrapTest {
         assertThat(next(fresh("x", 0))).isInstanceOf(Step.Wait.class);
     }
 
-    /** Whatever each sees of the others, and when: never two clusters. */
+    /** Runs the protocol in random order, with each server seeing a random subset of the others. */
     @Test
     void neverTwoClustersWhateverEachSees() {
         long seed = Long.getLong("registry.seed", 1);

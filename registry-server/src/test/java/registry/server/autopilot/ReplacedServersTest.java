@@ -20,8 +20,8 @@ import registry.server.autopilot.ServerMetadata.BootstrapVote;
 import registry.server.raft.MemberChange;
 
 /**
- * All three servers of a cluster are replaced, in simulated time. Whatever the order, there is a
- * quorum after each step.
+ * Replaces all three servers of a cluster in simulated time, and verifies that a quorum exists
+ * after every step in each order.
  */
 class ReplacedServersTest {
     private static final int GOSSIP_NOTICES = 4;
@@ -37,7 +37,7 @@ class ReplacedServersTest {
     private int leadsSince;
     private int now;
 
-    /** How long a newcomer has to be stable, in seconds. */
+    /** The server stabilization time, in seconds. */
     private int stabilization;
 
     private void start(String server) {
@@ -47,7 +47,9 @@ class ReplacedServersTest {
     private void end(String server) {
         ended.put(server, now);
         assertThat(voters.stream().filter(voter -> !ended.containsKey(voter)).count())
-                .as("quorum without %s at %s s: %s, ended %s", server, now, voters, ended)
+                .as(
+                        "quorum after stopping %s at %s s: voters %s, stopped %s",
+                        server, now, voters, ended)
                 .isGreaterThan(voters.size() / 2);
     }
 
@@ -56,7 +58,8 @@ class ReplacedServersTest {
     }
 
     /**
-     * A second passes, in which the leader makes the first {@code most} of the changes it wants.
+     * Advances time by one second, in which the leader applies up to {@code maxChanges} planned
+     * changes.
      */
     private void tick(int most) {
         now++;
@@ -148,7 +151,9 @@ class ReplacedServersTest {
     private void awaitVote(String... servers) {
         int end = now + PATIENCE;
         while (!voters.containsAll(List.of(servers))) {
-            assertThat(now).as("%s vote, not %s", voters, List.of(servers)).isLessThan(end);
+            assertThat(now)
+                    .as("voters %s should include %s", voters, List.of(servers))
+                    .isLessThan(end);
             tick(9);
         }
     }
@@ -156,14 +161,12 @@ class ReplacedServersTest {
     private void awaitNewOnesAlone() {
         int end = now + 15 + Math.max(10, stabilization);
         while (!voters.equals(Set.of("d", "e", "f"))) {
-            assertThat(now).as("%s vote, ended are %s", voters, ended).isLessThan(end);
+            assertThat(now).as("voters %s, stopped %s", voters, ended).isLessThan(end);
             tick(9);
         }
     }
 
-    /**
-     * The old one ends as soon as the new one votes, in an order in which the leader goes first.
-     */
+    /** Stops each old server as soon as its replacement is a voter, starting with the leader. */
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 5, 9, 10, 11, 30})
     void oneAfterTheOther(int stabilizationTime) {
@@ -176,7 +179,7 @@ class ReplacedServersTest {
         awaitNewOnesAlone();
     }
 
-    /** The leader that gave the vote makes one change a second, and may not come to the next. */
+    /** The leader applies only one change per second, so it may discard the rest of a plan. */
     @ParameterizedTest
     @ValueSource(ints = {0, 10})
     void theOldOneEndsBeforeTheNewOneVotes(int stabilizationTime) {
@@ -194,7 +197,10 @@ class ReplacedServersTest {
         awaitNewOnesAlone();
     }
 
-    /** Of five voters the last dead ones stay for long: those that remain may need them. */
+    /**
+     * With five voters, dead ones are not removed without a replacement, because they may return
+     * and be needed for a quorum.
+     */
     @ParameterizedTest
     @ValueSource(ints = {0, 10})
     void twoAtOnce(int stabilizationTime) {
@@ -211,7 +217,7 @@ class ReplacedServersTest {
         assertThat(voters).hasSize(5).contains("c", "d", "e", "f");
     }
 
-    /** Nobody takes the place of a server that is away for a while, although newer ones exist. */
+    /** A server that is briefly down is not removed, even though newer voters exist. */
     @ParameterizedTest
     @ValueSource(ints = {0, 10})
     void aRebootCostsNoVote(int stabilizationTime) {

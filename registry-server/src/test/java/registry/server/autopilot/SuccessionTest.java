@@ -16,7 +16,10 @@ import registry.rpc.membership.Predecessor;
 import registry.rpc.membership.ServerIdentity;
 import registry.rpc.membership.ServerIdentityPoller.Response;
 
-/** Server s2 of the cluster "old" evaluates the claim of a cluster that was recovered from s1. */
+/**
+ * Tests how server s2 of the cluster "old" evaluates the claim of a cluster that was recovered from
+ * s1.
+ */
 class SuccessionTest {
     private static final long TIMEOUT = Succession.CLAIM_TIMEOUT.toNanos();
     private static final List<Predecessor> CLAIM = List.of(new Predecessor("old", "s1"));

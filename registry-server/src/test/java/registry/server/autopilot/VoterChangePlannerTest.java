@@ -51,7 +51,7 @@ class VoterChangePlannerTest {
         return voters.next(Arrays.asList(members), "c1", (raftId, name) -> raftId.startsWith(name));
     }
 
-    /** What the leader a1 knows, some of it changed by a test. */
+    /** A builder for the view of the leader a1. */
     private static final class Group {
         private final Set<String> voters;
         private final Set<String> answering;
@@ -66,7 +66,7 @@ class VoterChangePlannerTest {
             this.answering = new HashSet<>(voters);
         }
 
-        /** Raft does not hear this voter. */
+        /** Marks a voter as not having responded to the leader for the given time. */
         Group silent(String voter, Duration time) {
             answering.remove(voter);
             silent.put(voter, time);
@@ -101,7 +101,10 @@ class VoterChangePlannerTest {
                     "a1", voters, answering, leavers, silent, learners, ready, autopilot, DELAY);
         }
 
-        /** The living are alive in gossip, and so is every learner; the others failed. */
+        /**
+         * Plans with all learners, responsive voters and {@code returned} servers alive in gossip,
+         * and all other voters failed.
+         */
         List<MemberChange> next(String... returned) {
             List<VoterChangePlanner.Candidate> members = new ArrayList<>();
             for (String voter : voters) {
@@ -148,7 +151,7 @@ class VoterChangePlannerTest {
                 .containsExactly(new AddVoter("f1"), new RemoveVoter("e1"));
     }
 
-    /** It may be back in a moment, and nothing is to be replaced then. */
+    /** The voter may return shortly, in which case it must not be replaced. */
     @Test
     void aNewcomerWaitsUntilAMissingVoterIsDeadOrBack() {
         Group rebooting = new Group(ABC).silent("c1", SHORT).ready("d1", STABLE);
@@ -161,7 +164,7 @@ class VoterChangePlannerTest {
         assertThat(atOnce.silent("c1", Duration.ofSeconds(9)).ready("d1", STABLE).next()).isEmpty();
     }
 
-    /** Gossip alone or Raft alone may be wrong: one port is blocked, or a process is frozen. */
+    /** Gossip or Raft alone can be wrong, for example if only one port is blocked. */
     @Test
     void whoIsHeardByGossipOrRaftIsNotDead() {
         Group four = group("a1", "b1", "c1", "d1").silent("d1", DELAY);
@@ -179,7 +182,7 @@ class VoterChangePlannerTest {
         assertThat(group("a1", "b1", "c1", "d1", "e1").silent("e1", STABLE).next()).isEmpty();
     }
 
-    /** Whoever of them returns is needed, if more servers fail. */
+    /** Either of them may return and be needed for a quorum if more servers fail. */
     @Test
     void twoDeadVotersOfFiveStay() {
         Group five = group("a1", "b1", "c1", "d1", "e1").silent("d1", STABLE);
@@ -216,7 +219,7 @@ class VoterChangePlannerTest {
         assertThat(next(noQuorum.facts(), member("c2", State.ALIVE))).isEmpty();
     }
 
-    /** Who has just come to lead has not missed anybody yet. */
+    /** A new leader initially considers all voters responsive. */
     @Test
     void aWipedServerNeverVotesBesideWhatItWas() {
         var wiped = member("c2", State.ALIVE);
@@ -235,7 +238,7 @@ class VoterChangePlannerTest {
                 .isEmpty();
     }
 
-    /** Any member can say it of any other. */
+    /** Any gossip member can claim that another member has left. */
     @Test
     void whoIsSaidToLeaveAndStillAnswersGoesOnVoting() {
         for (State state : List.of(State.LEAVING, State.LEFT)) {

@@ -9,7 +9,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
-/** Elections that are broken off by the next one, on busy machines, come to an end. */
+/**
+ * Tests the backoff that keeps elections on overloaded hosts from interrupting each other
+ * indefinitely.
+ */
 class ElectionBackoffTest {
     private final ElectionBackoff electionBackoff = new ElectionBackoff();
     private final long now = System.nanoTime();
@@ -69,7 +72,10 @@ class ElectionBackoffTest {
         assertThat(ranAfterMillis(ofAnother, 200)).isLessThan(800);
     }
 
-    /** Else the engine would depose a leader whose quorum is silent for half a second. */
+    /**
+     * Without the postponement, JRaft would make a leader step down after half a second without a
+     * quorum.
+     */
     @Test
     void aLookForTheQuorumThatIsPutOffComesLater() throws Exception {
         var asked = new AtomicInteger();

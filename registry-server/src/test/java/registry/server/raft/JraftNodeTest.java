@@ -147,8 +147,8 @@ class JraftNodeTest {
         assertThatThrownBy(() -> TestServer.open(tmp))
                 .isInstanceOf(IOException.class)
                 .hasMessageMatching(
-                        "the Raft log begins at entry \\d+, and there is no good snapshot up to"
-                                + " there: damaged are \\[.*\\.snapshot, .*\\.snapshot]");
+                        "the Raft log starts at entry \\d+, but no valid snapshot covers the "
+                                + "earlier entries; damaged snapshots: \\[.*\\.snapshot, .*\\.snapshot]");
     }
 
     @Test
@@ -163,10 +163,12 @@ class JraftNodeTest {
         }
         assertThatThrownBy(() -> TestServer.open(tmp))
                 .isInstanceOf(IOException.class)
-                .hasMessageStartingWith("there is a Raft log, but its server's id is lost");
+                .hasMessageStartingWith("found a Raft log, but the server's Raft ID is missing");
     }
 
-    /** The others may have voted for a cluster with it when the power goes. */
+    /**
+     * Other servers may already have named this Raft ID in a bootstrap vote before a power failure.
+     */
     @Test
     void aServerKeepsTheRaftIdOfItsFirstStart() throws IOException {
         String first;
@@ -178,7 +180,7 @@ class JraftNodeTest {
         }
     }
 
-    /** A server whose database is damaged needs them. */
+    /** The repair of a damaged database needs these backups. */
     @Test
     void theClusterAndItsServersAreCopied() throws IOException {
         try (NodeStore store = NodeStore.open(tmp)) {
@@ -208,7 +210,8 @@ class JraftNodeTest {
         assertThatThrownBy(() -> TestServer.open(tmp))
                 .isInstanceOf(IOException.class)
                 .hasMessageStartingWith(
-                        "entry 5 of the Raft log is damaged: it is missing, the next is 6");
+                        "entry 5 of the Raft log is damaged: the entry is missing, and the next"
+                                + " entry has index 6");
     }
 
     @Test
@@ -221,7 +224,10 @@ class JraftNodeTest {
         assertThat(snapshots()).hasSize(2);
     }
 
-    /** Else a restart after a crash would apply many times what there is. */
+    /**
+     * Without the early snapshot, a restart after a crash would replay a log many times the size of
+     * the state.
+     */
     @Test
     void aSmallStateGetsItsSnapshotWhenFewCommandsCome() throws IOException {
         try (TestServer server = TestServer.open(tmp)) {
@@ -349,7 +355,7 @@ class JraftNodeTest {
                 .until(() -> proposals.stream().allMatch(CompletableFuture::isDone));
         long acknowledged =
                 proposals.stream().filter(future -> !future.isCompletedExceptionally()).count();
-        // What was applied while the engine let go of it is honestly unknown to its proposer.
+        // A command that is applied during shutdown may still be reported with an unknown outcome.
         assertThat(acknowledged).isLessThanOrEqualTo(applied);
         assertThat(proposals.stream().filter(CompletableFuture::isCompletedExceptionally))
                 .allSatisfy(future ->
@@ -357,7 +363,7 @@ class JraftNodeTest {
                                 .isIn(Kind.UNKNOWN, Kind.NO_LEADER, Kind.OVERLOADED));
     }
 
-    /** Until then its state may lack what was acknowledged by its predecessor. */
+    /** Until then, the leader's state may lack writes that the previous leader acknowledged. */
     @Test
     void aLeaderIsReadyWhenItHasAppliedWhatItTookOver() throws Exception {
         try (TestServer server = TestServer.open(tmp)) {
@@ -474,7 +480,8 @@ class JraftNodeTest {
             assertThat(kind(consensus.propose(RecordingStateMachine.command(2, 0))))
                     .isEqualTo(Kind.UNKNOWN);
             assertThat(stopped.get())
-                    .isEqualTo("command " + ((long) index + 1) + " can't be applied: version 9");
+                    .isEqualTo(
+                            "failed to apply Raft log entry " + ((long) index + 1) + ": version 9");
         }
     }
 
@@ -511,7 +518,7 @@ class JraftNodeTest {
                 .isEqualTo(Kind.UNKNOWN);
     }
 
-    /** Applies nothing until the gate opens. */
+    /** A state machine that blocks in {@code apply} until the gate opens. */
     private static class Slow implements StateMachine {
         private final RecordingStateMachine ledger;
         private final CountDownLatch gate;
@@ -579,7 +586,7 @@ class JraftNodeTest {
         await().atMost(10, SECONDS).until(() -> snapshots().size() == 2);
     }
 
-    /** Oldest first. */
+    /** Returns the snapshot files, oldest first. */
     private List<Path> snapshots() throws IOException {
         try (var files = Files.list(tmp.resolve("snapshots"))) {
             return files.filter(file -> file.toString().endsWith(".snapshot")).sorted().toList();

@@ -7,7 +7,8 @@ import registry.common.os.SignalHandler;
 
 class JraftSignalsTest {
     /**
-     * Seen: a profiler's samples of an agent wrote hundreds of files into its working directory.
+     * With JRaft's handler installed, a profiler's sampling signals made an agent write hundreds of
+     * files into its working directory.
      */
     @Test
     void theEngineLeavesSigusr2Alone() throws ReflectiveOperationException {

@@ -15,8 +15,8 @@ final class JraftStateMachineTest {
     private final List<String> calls = new ArrayList<>();
 
     /**
-     * The engine throws when it is asked for its voters and has lost the lead since it said that it
-     * leads. Nothing more was ever applied then.
+     * JRaft throws from {@code listPeers} if leadership is lost before {@code onLeaderStart} runs.
+     * An uncaught exception would stop all further entries from being applied.
      */
     @Test
     void whoHasLostTheLeadMeanwhileGoesOn() {
@@ -35,7 +35,7 @@ final class JraftStateMachineTest {
         assertThat(calls).containsExactly("leading 3");
     }
 
-    /** After a failed write the engine is of no use any more, and says so only here. */
+    /** JRaft is unusable after a failed write, and reports that only through {@code onError}. */
     @Test
     void anEngineThatFailedStopsTheServer() {
         var machine =
@@ -51,7 +51,7 @@ final class JraftStateMachineTest {
                         EnumOutter.ErrorType.ERROR_TYPE_LOG,
                         new Status(RaftError.EIO, "no space left")));
         assertThat(calls).hasSize(1);
-        assertThat(calls.getFirst()).contains("the Raft engine failed", "no space left");
+        assertThat(calls.getFirst()).contains("Raft failed", "no space left");
     }
 
     private final class Recording implements StateMachine {

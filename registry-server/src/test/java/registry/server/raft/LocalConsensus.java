@@ -11,8 +11,8 @@ import java.util.function.Function;
 import registry.api.ApiException;
 
 /**
- * Consensus of one node that keeps no log and applies at once, on the caller's thread; leads until
- * told otherwise.
+ * A single-node {@link Consensus} without a log that applies commands immediately on the calling
+ * thread. It is the leader until a test changes that.
  */
 public final class LocalConsensus implements Consensus {
     private static final Peer SELF = new Peer("id-1", "n1", "127.0.0.1:8300", true, true);
@@ -31,7 +31,10 @@ public final class LocalConsensus implements Consensus {
         stateMachine.onLeadershipAcquired(term);
     }
 
-    /** For the constructor of a server; the consensus made is put into {@code into}. */
+    /**
+     * Returns a factory for a server's constructor that stores the created instance in {@code
+     * into[0]}.
+     */
     public static Function<StateMachine, Consensus> into(LocalConsensus[] into) {
         return stateMachine -> into[0] = new LocalConsensus(stateMachine);
     }
@@ -70,12 +73,12 @@ public final class LocalConsensus implements Consensus {
         return uncommitted.size();
     }
 
-    /** The state machine behind it. */
+    /** Returns the state machine to which commands are applied. */
     public StateMachine applier() {
         return stateMachine;
     }
 
-    /** Of the last command. */
+    /** Returns the index of the last applied command. */
     public synchronized long index() {
         return index;
     }
@@ -87,19 +90,19 @@ public final class LocalConsensus implements Consensus {
                 : CompletableFuture.failedFuture(ApiException.noLeader());
     }
 
-    /** Ceases to lead. */
+    /** Gives up leadership, leaving no known leader. */
     public synchronized void depose() {
         follow("");
     }
 
-    /** Follows another. */
+    /** Gives up leadership and follows the given leader. */
     public synchronized void follow(String leader) {
         followed = leader;
         leading = false;
         stateMachine.onLeadershipLost();
     }
 
-    /** Leads again, in a new term. */
+    /** Becomes the leader in a new term. */
     public synchronized void elect() {
         leading = true;
         stateMachine.onLeadershipAcquired(++term);
@@ -143,12 +146,12 @@ public final class LocalConsensus implements Consensus {
 
     @Override
     public void removeVoter(String raftId) {
-        throw ApiException.refused("the only voter");
+        throw ApiException.refused("cannot remove the only voter");
     }
 
     @Override
     public void transferLeadership(String id) {
-        throw ApiException.refused("no other voter answers");
+        throw ApiException.refused("cannot transfer leadership: no other voter is responding");
     }
 
     @Override

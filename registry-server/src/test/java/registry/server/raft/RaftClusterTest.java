@@ -35,7 +35,7 @@ import registry.rpc.transport.Transport;
 import registry.server.config.ServerConfig;
 import registry.server.storage.TornStore;
 
-/** Three servers in one process, over real connections and real stores. */
+/** Tests a cluster of three servers in one process, with real connections and databases. */
 @Execution(ExecutionMode.CONCURRENT)
 class RaftClusterTest {
     private static final int TRIES = 10;
@@ -96,7 +96,7 @@ class RaftClusterTest {
         List<Member> followers =
                 members.values().stream().filter(member -> member != oldLeader).toList();
 
-        // Holding the monitor of a ledger stalls its state machine.
+        // Holding the monitor of a state machine blocks its apply method.
         synchronized (followers.getFirst().ledger) {
             synchronized (followers.getLast().ledger) {
                 write(oldLeader, 0, 1);
@@ -128,7 +128,7 @@ class RaftClusterTest {
         assertThat(members.values()).allMatch(member -> member.quorumMillis < 20_000);
     }
 
-    /** Without the election timeout, which is a minute here. */
+    /** The election timeout is one minute here, so the first election must not wait for it. */
     @Test
     void aNewClusterElectsItsFirstLeaderAtOnce() throws IOException {
         close();
@@ -219,8 +219,8 @@ class RaftClusterTest {
     }
 
     /**
-     * The engine gives up on a new voter that can't catch up soon, and whoever waits for its vote
-     * waits long: it learns first.
+     * A new server joins as a learner, because JRaft aborts the addition of a voter that cannot
+     * catch up quickly, and commits would wait for that voter.
      */
     @Test
     void aNewcomerIsReadyForItsVoteWhenItHasCaughtUp() throws Exception {
@@ -256,7 +256,9 @@ class RaftClusterTest {
         await().atMost(20, SECONDS).until(() -> newcomer.ledger.numbers().length == 3000);
     }
 
-    /** By whoever leads, all of it again when another leads before it is done. */
+    /**
+     * Adds a learner or voter through the current leader, and starts over if leadership changes.
+     */
     private void change(String raftId, boolean voter) {
         await().atMost(60, SECONDS)
                 .until(() -> {
@@ -290,7 +292,10 @@ class RaftClusterTest {
         }
     }
 
-    /** The engine throws at some of these and answers others; nobody waits for either. */
+    /**
+     * JRaft throws for some of these changes and fails the callback for others. Neither case may
+     * wait for the timeout.
+     */
     @Test
     void aChangeOfMembersThatCannotBeIsRefusedAtOnce() {
         Member leader = leader();
@@ -315,7 +320,7 @@ class RaftClusterTest {
         write(leader, 0, 10);
     }
 
-    /** The engine itself would only log that it could not remember its vote, and give it. */
+    /** A vote that is not on disk could be cast a second time after a restart. */
     @Test
     void whoCannotRememberItsVoteStopsAndGivesNone() {
         Member leader = leader();
@@ -349,8 +354,9 @@ class RaftClusterTest {
     }
 
     /**
-     * Heartbeats wait for no disk: a write that takes three times as long as a leader does without
-     * followers topples nobody. It did if a link's questions were answered one after the other.
+     * Heartbeats must not wait for the disk. A follower write that takes three election timeouts
+     * must not make the leader step down, as it would if the requests on a connection were handled
+     * sequentially.
      */
     @Test
     void aSlowDiskIsNoDeadServer() throws IOException {
@@ -381,7 +387,10 @@ class RaftClusterTest {
         assertThat(leader.ledger.leadingTerm()).isEqualTo(term);
     }
 
-    /** What is under way to one peer is bounded by messages, and a link by bytes. */
+    /**
+     * JRaft limits the in-flight data per peer by message count, while the connection's queue is
+     * limited in bytes.
+     */
     @Test
     void manyLargeCommandsGetThrough() {
         Member leader = leader();
@@ -421,8 +430,8 @@ class RaftClusterTest {
     }
 
     /**
-     * Writes numbers in order, each once: through {@code leader}, or through whoever leads next.
-     * Where there is little CPU a leader may be silent for too long.
+     * Writes each number exactly once, in order, and retries on the new leader if leadership
+     * changes. That can happen on a host with little CPU.
      */
     private void write(Member leader, int from, int to, int ballast) {
         Member through = leader;
@@ -438,7 +447,8 @@ class RaftClusterTest {
             if (proposals.stream().allMatch(RaftClusterTest::isAcknowledged)) {
                 return;
             }
-            // It has applied what was begun by others before: what it lacks never will be.
+            // A ready leader has applied all entries of earlier terms, so the missing numbers will
+            // never be applied.
             through = leader();
             long[] written = through.ledger.numbers();
             missing =
@@ -446,7 +456,7 @@ class RaftClusterTest {
                             .filter(number -> LongStream.of(written).noneMatch(n -> n == number))
                             .toList();
         }
-        throw new AssertionError("no leader stays: " + missing + " were not written");
+        throw new AssertionError("leadership kept changing: " + missing + " were not written");
     }
 
     private static boolean isAcknowledged(CompletableFuture<Object> proposal) {

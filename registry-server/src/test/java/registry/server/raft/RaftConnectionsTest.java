@@ -36,7 +36,7 @@ import registry.rpc.transport.Transport;
 import registry.server.config.ServerConfig;
 import registry.server.storage.NodeStore;
 
-/** A peer that takes every message and answers none. */
+/** Tests {@link RaftConnections} against a peer that accepts all requests and never responds. */
 class RaftConnectionsTest {
     private static final InetSocketAddress LOOPBACK = new InetSocketAddress("127.0.0.1", 0);
 
@@ -86,7 +86,10 @@ class RaftConnectionsTest {
                 Role.SERVER);
     }
 
-    /** The engine asks with its lock held: waiting for a connection would stop the server. */
+    /**
+     * JRaft sends requests while holding its node lock, so waiting for a connection would stall the
+     * server.
+     */
     @Test
     void withoutALinkACallFailsAtOnce() {
         long begin = System.nanoTime();
@@ -128,7 +131,7 @@ class RaftConnectionsTest {
         }
     }
 
-    /** What was lost with one request or its link must not keep back the answers to the next. */
+    /** A failed request or a lost connection must not hold back the responses to later requests. */
     @Test
     void aFollowerAnswersOnThoughARequestFailed(@TempDir Path dir) throws Exception {
         try (var transport = new Transport(() -> "c1", null);

@@ -27,7 +27,7 @@ public final class RaftMessagesFuzzer {
         try {
             RaftMessages.encodeReply(RaftMessages.decodeReply(input));
         } catch (InvalidProtocolBufferException expected) {
-            // Malformed.
+            // The input is malformed.
         }
     }
 }

@@ -21,7 +21,10 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class RaftMessagesTest {
-    /** Servers of two versions talk to each other during an upgrade: a number is for good. */
+    /**
+     * Type numbers must never change, because servers of different versions communicate during an
+     * upgrade.
+     */
     @Test
     void eachMessageHasItsNumberForGood() {
         List<Message> byNumber =

@@ -10,8 +10,8 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * A state machine that is easy to check: it remembers every number it was given, in order, and the
- * last index.
+ * A state machine that records the number in each applied command, in order, and the last applied
+ * index.
  */
 final class RecordingStateMachine implements StateMachine {
     private long[] numbers = new long[16];
@@ -21,7 +21,7 @@ final class RecordingStateMachine implements StateMachine {
     private volatile Runnable beforeLoad = () -> {};
     private final List<String> events = new ArrayList<>();
 
-    /** A command with a number and so many bytes of ballast. */
+    /** Returns a command that consists of a number followed by padding. */
     static byte[] command(long number, int ballast) {
         return ByteBuffer.allocate(Long.BYTES + ballast).putLong(number).array();
     }
@@ -68,7 +68,7 @@ final class RecordingStateMachine implements StateMachine {
             numbers[i] = data.readLong();
         }
         if (data.read() != -1) {
-            throw new IOException("bytes behind the end");
+            throw new IOException("trailing bytes in snapshot");
         }
         events.add("load " + lastIndex);
     }
@@ -85,7 +85,7 @@ final class RecordingStateMachine implements StateMachine {
         events.add("following");
     }
 
-    /** Done before a snapshot is taken over; may wait. */
+    /** Sets an action that runs before a snapshot is loaded. The action may block. */
     void beforeLoad(Runnable what) {
         beforeLoad = what;
     }

@@ -8,11 +8,11 @@ import registry.rpc.transport.Transport;
 import registry.server.config.ServerConfig;
 import registry.server.storage.NodeStore;
 
-/** Consensus of one server alone. */
+/** A factory for single-server Raft clusters. */
 public final class SoleVoter {
     private SoleVoter() {}
 
-    /** Returns before it leads. */
+    /** Starts a sole voter without waiting for it to become the leader. */
     public static JraftNode start(NodeStore store, ServerConfig config, StateMachine stateMachine)
             throws IOException {
         RaftStorage disk = new RaftStorage(store, config.dataDir(), config.nodeName());

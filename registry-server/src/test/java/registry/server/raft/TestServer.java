@@ -10,7 +10,7 @@ import java.util.List;
 import registry.server.config.ServerConfig;
 import registry.server.storage.NodeStore;
 
-/** A node store with a single voter on it. */
+/** A single-server Raft cluster with its own database. */
 final class TestServer implements AutoCloseable {
     static final long SNAPSHOT_BYTES = 16 << 20;
 
@@ -24,7 +24,7 @@ final class TestServer implements AutoCloseable {
         this.ledger = ledger;
     }
 
-    /** Returns when it leads. */
+    /** Starts a server and waits until it is the leader. */
     static TestServer open(Path dir) throws IOException {
         return open(dir, SNAPSHOT_BYTES);
     }
@@ -45,7 +45,7 @@ final class TestServer implements AutoCloseable {
         }
     }
 
-    /** A disk that founds a cluster of one. */
+    /** Returns Raft storage that is set up to bootstrap a single-server cluster. */
     static RaftStorage disk(NodeStore store, Path dir) throws IOException {
         RaftStorage disk = new RaftStorage(store, dir, "agent-one");
         disk.bind("c1", List.of(disk.raftId()));

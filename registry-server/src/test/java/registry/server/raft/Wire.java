@@ -7,7 +7,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import java.util.Optional;
 
-/** What can be read from Raft's messages on their way, for who stands in between. */
+/** A decoder for Raft messages in transit, used by tests that intercept the network. */
 public final class Wire {
     private static final byte VOTE = 2;
     private static final byte ENTRIES = 4;
@@ -15,10 +15,10 @@ public final class Wire {
 
     private Wire() {}
 
-    /** A candidate asks for a vote, and no longer only whether it would get one. */
+    /** A candidate's request for a vote, as opposed to a pre-vote. */
     public record Candidacy(long term, String candidate) {}
 
-    /** Somebody acts as the leader of a term. */
+    /** Evidence that a server acts as the leader of a term. */
     public record Reign(long term, String leader) {}
 
     public static Optional<Candidacy> candidacy(byte type, byte[] body) {
@@ -31,7 +31,10 @@ public final class Wire {
                 : Optional.of(new Candidacy(request.getTerm(), name(request.getServerId())));
     }
 
-    /** Large ones are not looked into: the leader sends many small ones besides. */
+    /**
+     * Returns the leader and term of an AppendEntries request. Large requests are skipped, because
+     * the leader also sends many small ones.
+     */
     public static Optional<Reign> reign(byte type, byte[] body) {
         if (type != ENTRIES || body.length > SMALL) {
             return Optional.empty();
@@ -40,7 +43,7 @@ public final class Wire {
         return Optional.of(new Reign(request.getTerm(), name(request.getServerId())));
     }
 
-    /** Whether a reply grants what was asked for. */
+    /** Returns whether a reply grants a vote. */
     public static boolean grants(byte[] reply) {
         try {
             return RaftMessages.decodeReply(reply) instanceof RequestVoteResponse vote
@@ -58,7 +61,7 @@ public final class Wire {
         }
     }
 
-    /** A peer's name is its raft id and a port that says nothing. */
+    /** Extracts the Raft ID from a JRaft peer ID by removing the placeholder port. */
     private static String name(String peer) {
         return peer.substring(0, peer.indexOf(':'));
     }

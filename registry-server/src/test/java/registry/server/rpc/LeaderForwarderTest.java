@@ -464,7 +464,7 @@ class LeaderForwarderTest {
                 .isInstanceOfSatisfying(
                         ApiException.class,
                         e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.NO_LEADER))
-                .hasMessage("the leader 127.0.0.1:2 does not answer");
+                .hasMessage("the leader at 127.0.0.1:2 is not responding");
     }
 
     @Test

@@ -27,7 +27,10 @@ import org.rocksdb.RocksDB;
 class NodeStoreTest {
     @TempDir Path tmp;
 
-    /** RocksDB makes one family after the other. */
+    /**
+     * RocksDB creates column families one at a time, so a power failure can leave some of them
+     * missing.
+     */
     @Test
     void aPowerCutWhileTheDatabaseIsMadeIsNoDamage() throws Exception {
         DataDirectory.open(tmp).close();
@@ -39,7 +42,10 @@ class NodeStoreTest {
         }
     }
 
-    /** Here the power went before the file "synced", which is not synced itself, was on disk. */
+    /**
+     * Simulates a power failure before the {@code synced} marker file, which is never synced,
+     * reached the disk.
+     */
     @Test
     void aWrittenDatabaseWithoutItsFamiliesIsDamaged() throws Exception {
         DataDirectory.open(tmp).close();
@@ -49,10 +55,10 @@ class NodeStoreTest {
         }
         assertThatThrownBy(() -> NodeStore.open(tmp))
                 .isInstanceOf(DamagedDatabaseException.class)
-                .hasMessageEndingWith("lacks its family \"local\"");
+                .hasMessageEndingWith("is missing column family \"local\"");
     }
 
-    /** The engine's threads may come with a vote when the server has stopped. */
+    /** A JRaft thread may try to store a vote after the server has stopped. */
     @Test
     void aWriteThatComesAfterTheEndIsRefused() throws Exception {
         NodeStore store = NodeStore.open(tmp);
@@ -63,7 +69,7 @@ class NodeStoreTest {
         store.close();
     }
 
-    /** RocksDB waits in native code, where virtual threads keep their carriers. */
+    /** RocksDB blocks in native code, where a virtual thread would pin its carrier thread. */
     @Test
     void aDiskThatDoesNotWriteHoldsNoOtherVirtualThreadUp() throws Exception {
         try (NodeStore store = NodeStore.open(tmp);
@@ -112,7 +118,8 @@ class NodeStoreTest {
         assertThatThrownBy(() -> NodeStore.open(tmp))
                 .isInstanceOf(IOException.class)
                 .hasMessage(
-                        "the data directory \"%s\" is in use by process %d; each node needs a directory of its own"
+                        ("the data directory \"%s\" is in use by process %d; each node needs its"
+                                        + " own data directory")
                                 .formatted(tmp, ProcessHandle.current().pid()));
         put(store, NodeStore.LOCAL, "still", "works", true);
         store.close();
@@ -126,7 +133,7 @@ class NodeStoreTest {
         List<String> before = listing(tmp);
         assertThatThrownBy(() -> NodeStore.open(tmp))
                 .hasMessageContaining(
-                        "says \"2\", this program reads format 1; nothing was changed");
+                        "contains \"2\", but this version supports only format 1; no data was modified");
         assertThat(listing(tmp)).isEqualTo(before);
     }
 
@@ -176,13 +183,13 @@ class NodeStoreTest {
             assertThatThrownBy(() -> NodeStore.open(image))
                     .isInstanceOf(DamagedDatabaseException.class)
                     .hasMessageMatching(
-                            "\"%s/db\" lacks the last \\d+ writes that were acknowledged"
+                            "the database in \"%s/db\" is missing the last \\d+ acknowledged writes"
                                     .formatted(image));
             assertThat(log).hasBinaryContent(bytes);
         }
     }
 
-    /** What was acknowledged is all there, or the database does not open: never a part of it. */
+    /** The database must either contain all acknowledged writes or fail to open. */
     @ParameterizedTest
     @ValueSource(strings = {"MANIFEST", "log", "sst", "CURRENT"})
     void aFileThatWasCutLosesNothingInSilence(String kind) throws Exception {
@@ -253,7 +260,8 @@ class NodeStoreTest {
     }
 
     /**
-     * Rows in tables, rows in the log, and a log that is no more because all of it is in tables.
+     * Creates a database with rows in SST files, rows only in the WAL, and an earlier WAL file that
+     * was deleted after a flush.
      */
     private Path imageWithTables() throws Exception {
         Path image = tmp.resolve("image");
@@ -305,8 +313,8 @@ class NodeStoreTest {
     }
 
     /**
-     * In the second block, or, for a length, in the last: a length there is what RocksDB takes for
-     * a torn tail.
+     * Damages the second WAL block, or a record length in the last block, which RocksDB mistakes
+     * for a torn tail.
      */
     private static void damage(byte[] bytes, String how) {
         int block = 32 * 1024;
@@ -315,7 +323,8 @@ class NodeStoreTest {
             case "zeroed to the end of the block" ->
                     Arrays.fill(bytes, block + 8192, 2 * block, (byte) 0);
             case "records zeroed" -> {
-                // From one record to the end of its block: RocksDB takes it for room set aside.
+                // Zero from a record boundary to the end of the block, which RocksDB treats as
+                // preallocated space.
                 int at = block;
                 while (at < block + 8192) {
                     at += 7 + (bytes[at + 4] & 0xff) + ((bytes[at + 5] & 0xff) << 8);
@@ -327,8 +336,9 @@ class NodeStoreTest {
                 while (bytes[at] != 'k' || bytes[at + 1] != 'e') {
                     at++;
                 }
-                // Length, high byte: crc (4), length (2), type (1), batch header (12), tag, family,
-                // key's length.
+                // Overwrite the high byte of the record length. The key is preceded by the CRC (4
+                // bytes), length (2), type (1), batch header (12), tag, column family and key
+                // length.
                 bytes[at - 17] = (byte) 0x7f;
             }
         }
@@ -363,7 +373,10 @@ class NodeStoreTest {
         }
     }
 
-    /** The database deletes files meanwhile; one that has gone has no length. */
+    /**
+     * Returns the total size of the files in a directory tree. Files that RocksDB deletes
+     * concurrently count as empty.
+     */
     private static long bytesBelow(Path dir) {
         File[] files = dir.toFile().listFiles();
         return files == null

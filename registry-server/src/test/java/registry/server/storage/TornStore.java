@@ -18,24 +18,24 @@ import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
- * A real store that remembers how much of its write-ahead log was synced, so that it can leave
- * behind what a power cut would: the synced bytes, and others in part. It can also be slow, be
- * full, or lie about syncing.
+ * A real store that tracks how much of its write-ahead log has been synced, so that it can
+ * reproduce the files that a power failure would leave: all synced bytes and only some of the rest.
+ * It can also simulate a disk that is slow, is full or ignores fsync.
  *
- * <p>All else that RocksDB writes (tables, manifest) it syncs itself before it relies on it; those
- * files are taken as they are.
+ * <p>RocksDB syncs its other files (SST files and the manifest) before relying on them, so they are
+ * copied unchanged.
  */
 public final class TornStore extends NodeStore {
-    /** What a disk does to writes besides writing. */
+    /** The simulated behavior of the disk during a write. */
     public interface Mood {
         Mood GOOD = (family, sync) -> sync;
 
         /**
-         * Called before a write; may wait.
+         * Runs before each write, and may block.
          *
-         * @param key the row, when a single one is written
-         * @return whether the write is synced
-         * @throws RocksDBException when the disk refuses
+         * @param key the row's key if a single row is written, and otherwise null
+         * @return whether the write is actually synced
+         * @throws RocksDBException to simulate a write failure
          */
         boolean write(@Nullable String key, boolean sync) throws RocksDBException;
     }
@@ -55,7 +55,7 @@ public final class TornStore extends NodeStore {
         rememberSynced();
     }
 
-    /** As {@link NodeStore#open}. */
+    /** Opens a store like {@link NodeStore#open}. */
     public static TornStore open(Path dataDir) throws IOException {
         RocksDB.loadLibrary();
         DataDirectory directory = DataDirectory.open(dataDir);
@@ -83,7 +83,9 @@ public final class TornStore extends NodeStore {
         return recovered;
     }
 
-    /** Exit code of the process, had it been one that ended itself; 0 before. */
+    /**
+     * Returns the exit code with which the store would have halted the process, or 0 if it has not.
+     */
     public int stopped() {
         return stopped.get();
     }
@@ -121,7 +123,10 @@ public final class TornStore extends NodeStore {
         }
     }
 
-    /** A synced write makes everything before it durable, in all files of the log. */
+    /**
+     * Records the current size of all WAL files, because a synced write makes all earlier writes
+     * durable.
+     */
     private void rememberSynced() throws IOException {
         try (var files = Files.newDirectoryStream(database, "[0-9]*.log")) {
             for (Path file : files) {
@@ -135,9 +140,9 @@ public final class TornStore extends NodeStore {
     }
 
     /**
-     * Copies what is on the disk at this moment, as a crash would leave it. This store goes on.
+     * Copies the data directory in the state that a crash would leave. This store remains usable.
      *
-     * @param onlySynced true for a power cut, false for the death of the process alone
+     * @param onlySynced true to simulate a power failure, or false to simulate a process crash
      */
     public void leaveBehind(Path target, boolean onlySynced) throws IOException {
         Files.createDirectories(target.resolve("db"));
@@ -175,7 +180,9 @@ public final class TornStore extends NodeStore {
         }
     }
 
-    /** Of what was not synced the disk has written a part, and not the first one. */
+    /**
+     * Zeroes the first half of the unsynced bytes, to simulate a disk that wrote them out of order.
+     */
     private static void tear(Path file, long synced) throws IOException {
         byte[] bytes = Files.readAllBytes(file);
         int from = Math.toIntExact(synced);
@@ -183,7 +190,10 @@ public final class TornStore extends NodeStore {
         Files.write(file, bytes);
     }
 
-    /** Named ones only: they were synced before they got their names. The store may prune some. */
+    /**
+     * Copies the completed snapshots, which were synced before they were renamed. Starts over if
+     * one is pruned concurrently.
+     */
     private static void copySnapshots(Path from, Path to) throws IOException {
         Files.createDirectories(to);
         if (!Files.isDirectory(from)) {

@@ -220,9 +220,10 @@ class GossipSocketsTest {
                 .isInstanceOf(HandshakeRejectedException.class)
                 .hasMessageStartingWith("No installed keys could decrypt the message");
         assertThatThrownBy(() -> new GossipSockets(Keyring.off()).probe(encrypted.address(), 2_000))
-                .hasMessage("the agent there encrypts, and this node has no key (encrypt)");
+                .hasMessage(
+                        "the peer requires encryption, but this node does not use a gossip key (encrypt)");
         assertThatThrownBy(() -> new GossipSockets(keyring(KEY_ONE)).probe(plain.address(), 2_000))
-                .hasMessage("the agent there has no key, and this node has one (encrypt)");
+                .hasMessage("this node has a gossip key (encrypt), but the peer has none");
         assertThat(encrypted.admitted).isEmpty();
         assertThat(plain.admitted).isEmpty();
     }
